@@ -13,11 +13,11 @@ import { shortageOf } from './choice.ts'
 import type { RecoveryHooks, WalletContext } from './context.ts'
 import { type Entry, isShortReturn, type Withdrawal } from './entries.ts'
 import type { Outcome } from './entry-runner.ts'
-import { LateTokens } from './late-tokens.ts'
 import { type Exchange, exchangeFor, fewestTokens, min, mixFor } from './mix.ts'
 import type { Orders } from './orders.ts'
 import { finishReturn, returnToBank, signReturn } from './returns.ts'
 import { type OwnToken, worthOf } from './rules.ts'
+import { UnfitTokens } from './unfit-tokens.ts'
 
 /** What a payment needs. Amounts in minor units. */
 export interface Need {
@@ -52,7 +52,7 @@ export class Funds {
   readonly #context: WalletContext
   readonly #orders: Orders
   readonly #recovery: RecoveryHooks
-  readonly #late: LateTokens
+  readonly #unfit: UnfitTokens
   /** Payments that lack tokens take turns, so that one visit to the bank serves them all. Others do not wait. */
   readonly #refilling = new Mutex()
   /** The values that the bank issues, as `#canShorten` has last learnt them; undefined if the bank did not answer. */
@@ -62,7 +62,7 @@ export class Funds {
     this.#context = context
     this.#orders = orders
     this.#recovery = recovery
-    this.#late = new LateTokens(context, recovery)
+    this.#unfit = new UnfitTokens(context, recovery)
   }
 
   /**
@@ -71,9 +71,9 @@ export class Funds {
    */
   async pay<T>(need: Need, begin: () => Promise<T>): Promise<T> {
     const { state } = this.#context
-    if (state.hasHeldLarge) await this.#late.returnIfDue()
+    if (state.hasHeldLarge) await this.#unfit.returnLate()
     const attempt = (): Promise<T | MupibError> =>
-      begin().catch(error => (shortages.includes(error?.code) ? error : Promise.reject(error)))
+      this.#withSignedTokens(begin).catch(error => (shortages.includes(error?.code) ? error : Promise.reject(error)))
     const first = await attempt()
     if (!(first instanceof MupibError)) return first
     return this.#refilling.run(async () => {
@@ -86,6 +86,15 @@ export class Funds {
         rounds = isPartial || state.pledges > pledges ? 0 : rounds + 1
       }
       return result
+    })
+  }
+
+  /** If `begin` finds a token that the bank has not signed, returns all such tokens and calls it again (U15). */
+  #withSignedTokens<T>(begin: () => Promise<T>): Promise<T> {
+    return begin().catch(async error => {
+      if (error?.code !== 'bad_signature') throw error
+      await this.#unfit.returnUnsigned()
+      return begin()
     })
   }
 

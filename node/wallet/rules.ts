@@ -34,6 +34,9 @@
 //    in the write that ends the return, and only if the bank has refunded every token. So change is ordered once, and
 //    takes nothing else from the account.
 // U14 Before a payment, a wallet with denominations returns the tokens that are past their pay-by date.
+// U15 A wallet takes the tokens that its bank has published, because the ledger judges them by their hashes alone. Vendors
+//    also want the bank's signature. The wallet checks that in its first payment after it opens, and in each payment that
+//    fails. Once one is false, it checks every payment before it signs, and returns all tokens with false signatures.
 
 import type { Digest } from '../../proto/crypto/hash.ts'
 import { assert } from '../../proto/errors.ts'

@@ -276,7 +276,7 @@ describe('withdrawing', () => {
     expect(wallet.balance()).toMatchObject({ tokens: 0, unchecked: 6 })
   })
 
-  it('takes no tokens that are not as ordered, proved and signed', async () => {
+  it('takes no tokens that are not as ordered, proved and published', async () => {
     const { world } = await setUp()
     const wallet = await world.wallet('alice', 10)
     const { home } = wallet
@@ -314,11 +314,11 @@ describe('withdrawing', () => {
       [{ ...reply, record: undefined }, /publication is missing/],
       [{ ...reply, record: 'no hex' }, 'malformed'],
       [{ ...reply, publication: 2 }, /of another publication/],
-      [changed({ signature: '00'.repeat(64) }), /not signed by the bank/],
+      [changed({ signature: '00'.repeat(64) }), /not what the bank has published/],
       [group({ bank: 'ab'.repeat(32) }), /of another publication/],
       [group({ value: '2' }), /each is worth 2/],
       [group({ holder: 'ab'.repeat(32) }), /of another holder/],
-      [group({ payBy: '2040-01-01T00:00:00.000Z' }), /not signed by the bank/],
+      [group({ payBy: '2040-01-01T00:00:00.000Z' }), /not what the bank has published/],
     ]
     for (const [lie, error] of lies)
       expect(() => checkWithdrawn(lie as Record<string, unknown>, home, 2)).toThrow(

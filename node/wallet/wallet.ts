@@ -1,5 +1,5 @@
 // A wallet: withdraws tokens, pays with them, and returns them. Everything that it signs is on disk before it is sent,
-// and everything that it receives is verified before it is used. This file also connects the wallet to recovery/, which
+// and everything that it receives is checked before it is used. This file also connects the wallet to recovery/, which
 // finishes interrupted work. Commands and other programs use this class alike, so nothing here prints.
 
 import { setMaxListeners } from 'node:events'
@@ -128,6 +128,7 @@ export class WalletCore {
     const outcome = await this.#context.runner.run(entry, () => this.#payments.askVendor(entry, true))
     // The payment may have failed because the vendor has changed its prices.
     if (outcome.problem) this.#context.parties.forgetOffer(vendor.url)
+    if (outcome.entry.state === 'open') this.state.noteUnspent(entry.payment.tokens)
     // Check the store again. Otherwise the next payment would take the same used tokens, and the user would be charged
     // for them again.
     if (outcome.entry.authorization?.statement.reason === 'invalid_tokens') this.#recovery.forgetStoreCheck()

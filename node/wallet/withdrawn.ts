@@ -1,5 +1,5 @@
 // Checks the tokens received from a bank against the wallet's order: the proof against genesis, the publication against
-// the proof, and every token against its hash there and the bank's key.
+// the proof, and every token against its hash there. Their signatures are checked later, if at all (U15).
 //
 // A thief of the bank's key could otherwise hand over unpublished tokens with a real proof. One such token would block
 // the wallet: as the oldest, it would go into every payment. So the bank sends the whole publication, which adds 64
@@ -12,7 +12,7 @@ import { FieldReader } from '../../proto/field-reader.ts'
 import { groupFromJson, groupToJson } from '../../proto/payment/payment.ts'
 import { parseProof, verifyProof } from '../../proto/proof.ts'
 import { decodeHashedRecord, digestOfRecordBytes, type Publication } from '../../proto/records.ts'
-import { groupDigest, type LooseToken, type TokenGroup, TokenHasher, verifyToken } from '../../proto/token.ts'
+import { groupDigest, type LooseToken, type TokenGroup, TokenHasher } from '../../proto/token.ts'
 import type { WalletHome } from './home.ts'
 import { tokenName } from './rules.ts'
 import type { WalletState } from './state.ts'
@@ -52,18 +52,16 @@ export function checkWithdrawn(
     return { index: fields.integer('index', 0, 0xffff_ffff), signature: bytesOfHex(fields.hex('signature', 64)) }
   })
   const { published, publishedAt } = checkPublication(group, reply, home)
-  const { publicKey } = home.members.certificateOf('bank', name, group.bank)
+  // Throws if the publication is another bank's.
+  home.members.certificateOf('bank', name, group.bank)
   if (group.value !== value) fail(`each is worth ${group.value}, not ${value}`)
   if (!bytesEqual(group.holder, home.key.publicKey)) fail('they are of another holder')
-  const digest = groupDigest(bytesOfHex(home.network), group)
-  for (const token of read)
-    if (!verifyToken(digest, { ...token, group: 0 }, publicKey)) fail('one is not signed by the bank')
   if (new Set(read.map(({ index }) => index)).size < count) fail('one comes twice')
   // The store records only the first and the last index of a withdrawal, so there must be no gaps.
   if (read.some(({ index }, at) => index !== read[0]!.index + at)) fail('they are not in a row')
   // The ledger would reject tokens that differ from their publication, and every payment or return with one (V2).
   const hasher = new TokenHasher()
-  hasher.group(digest)
+  hasher.group(groupDigest(bytesOfHex(home.network), group))
   const isPublished =
     (['value', 'issuedAt', 'payBy', 'expiry'] as const).every(term => group[term] === published[term]) &&
     read.every(({ index, signature }) => hasher.isIn(published.hashes, index, signature))

@@ -82,6 +82,7 @@ async function sendOnce(
   const stored = state.entry(call.entry) as PaymentEntry
   const report = reportOn(stored, response)
   const entry = report?.extra ? await calls.storeReply(stored, report.extra, withReceipt) : stored
+  if (entry.state === 'open' && !response.ok) state.noteUnspent(entry.payment.tokens)
   // A caller that has aborted during those writes could no longer read the body.
   request.signal?.throwIfAborted()
   return { response, report, entry }
