@@ -1,3 +1,4 @@
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import { expect, it } from 'vitest'
 import { MupibError } from '../../../proto/errors.ts'
 import { eventually } from '../../testing/waiting.ts'
@@ -15,26 +16,29 @@ function collecting() {
   return { sent, together }
 }
 
-it('what comes while others are under way is sent together once they are answered', async () => {
+it('what comes in one turn is sent together, and what comes meanwhile once that is answered', async () => {
   const { sent, together } = collecting()
-  const answers = ['a', 'b', 'c'].map(item => together.add(item))
-  expect(sent.map(({ items }) => items)).toEqual([['a']])
+  const answers = ['a', 'b'].map(item => together.add(item))
+  await nextTurn()
+  answers.push(together.add('c'), together.add('d'))
+  expect(sent.map(({ items }) => items)).toEqual([['a', 'b']])
   sent[0]!.answer()
   expect(await answers[0]).toBe('a!')
-  expect(sent.map(({ items }) => items)).toEqual([['a'], ['b', 'c']])
+  expect(sent[1]!.items).toEqual(['c', 'd'])
   sent[1]!.answer()
-  expect(await Promise.all(answers)).toEqual(['a!', 'b!', 'c!'])
+  expect(await Promise.all(answers)).toEqual(['a!', 'b!', 'c!', 'd!'])
 })
 
 it('no more is sent together than a service takes', () => {
   const { sent, together } = collecting()
   for (let item = 0; item < 1 + 16; item++) void together.add('item')
-  expect(sent.map(({ items }) => items.length)).toEqual([1, 16])
+  expect(sent.map(({ items }) => items.length)).toEqual([16])
 })
 
 it('nothing waits long for a reply to others', async () => {
   const { sent, together } = collecting()
   void together.add('silent')
+  await nextTurn()
   const answer = together.add('next')
   await eventually(() => expect(sent.length).toBe(2))
   sent[1]!.answer()

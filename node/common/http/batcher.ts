@@ -29,11 +29,13 @@ export class Batcher<T, R> {
     this.#send = send
   }
 
-  /** Sends an item: at once if nothing is under way. */
+  /** Sends an item: in this turn of the event loop, if nothing is under way. */
   add(item: T): Promise<R> {
     return new Promise((resolve, reject) => {
       this.#waiting.push({ item, resolve, reject })
-      if (this.#underWay === 0 || this.#waiting.length === most) void this.#sendWaiting()
+      if (this.#waiting.length === most) void this.#sendWaiting()
+      // One write of a till's store releases several sales, and the first must not leave without the others.
+      else if (this.#underWay === 0) setImmediate(() => this.#underWay === 0 && this.#sendWaiting())
       else this.#timer ??= setTimeout(() => void this.#sendWaiting(), waitMs)
     })
   }
