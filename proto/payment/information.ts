@@ -4,6 +4,7 @@ import { bytesOfHex, utf8Of, Writer } from '../bytes.ts'
 import { type Digest, digestOf } from '../crypto/hash.ts'
 import { MupibError } from '../errors.ts'
 import { limits } from '../limits.ts'
+import { passing } from '../memory/slab.ts'
 
 export interface PaymentInformation {
   readonly vendor: string
@@ -33,6 +34,6 @@ export function informationDigest(network: Digest, information: PaymentInformati
     .u64(price)
     .fixed(bytesOfHex(nonce), informationLimits.nonceBytes)
     .u64(deadline)
-    .finish()
+    .finish(passing)
   return digestOf('information', bytesOfHex(network), content)
 }

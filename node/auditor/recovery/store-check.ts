@@ -161,9 +161,6 @@ export class StoreCheck {
     const { store, home } = context
     const shown = statementJsonOf(newest)
     const { payload, time, answer } = statementFromJson('authorization', shown).statement
-    // Count only an authorization that a recovery would cover. Any other would stop the auditor again after the
-    // recovery.
-    const isCovered = time > store.recoveredAt() && time <= Date.now() + home.genesis.timing.driftMs
     // For an approval, any other stored answer is no match: an old copy may hold the payment as pending, or have
     // declined it since.
     const { answer: storedAnswer, reason } = store.payments.authorization(payload)?.statement ?? {}
@@ -172,7 +169,11 @@ export class StoreCheck {
     const isApproved =
       storedAnswer === 'approved' || (reason === storeLost && context.money.settlement(payload) !== undefined)
     const isStored = answer === 'approved' ? isApproved : storedAnswer !== undefined
-    if (!isCovered || isStored || !ownStatement(home, 'authorization', shown, payload)) return
+    if (isStored) return
+    // Count only an authorization that a recovery would cover. Any other would stop the auditor again after the
+    // recovery.
+    const isCovered = time > store.recoveredAt() && time <= Date.now() + home.genesis.timing.driftMs
+    if (!isCovered || !ownStatement(home, 'authorization', shown, payload)) return
     context.stopOn(await this.#noteBehind(`${vendor} holds an authorization of this auditor that its store lacks`))
     throw new MupibError('stopped', 'the auditor stops, because its store is an old copy')
   }

@@ -1,9 +1,10 @@
 // Identity over HTTP: the own certificate with its key, and checks of everybody else's.
 import { type Certificate, parseCertificate } from '../../../proto/certificates.ts'
 import type { Roots } from '../../../proto/charter/roots.ts'
-import { type Digest, sha256Hex } from '../../../proto/crypto/hash.ts'
+import type { Digest } from '../../../proto/crypto/hash.ts'
 import type { SigningKey } from '../../../proto/crypto/keys.ts'
 import { MupibError } from '../../../proto/errors.ts'
+import { certificateBytes, fingerprintOf } from '../../../proto/payment/certificate-text.ts'
 import { certificatesFor, type Members } from '../../../proto/payment/members.ts'
 import type { CertificateFacts, Role } from '../../../proto/records.ts'
 
@@ -51,7 +52,7 @@ export class CertificateChecks {
     own?: Certificate,
     outlivesRoot?: (certificate: Certificate) => boolean,
   ): Certificate {
-    const fingerprint = sha256Hex(der)
+    const fingerprint = fingerprintOf(der)
     const isOwn = fingerprint === own?.facts.fingerprint
     const certificate = this.#known.get(fingerprint) ?? (isOwn ? own : this.#parse(der, fingerprint))
     this.#valid(certificate, roles, now)
@@ -66,7 +67,11 @@ export class CertificateChecks {
 
   /** Returns whether a certificate, as `certificateToText` encodes it, has been read before and is cheap to check. */
   knows(text: unknown): boolean {
-    return typeof text === 'string' && this.#known.has(sha256Hex(Buffer.from(text, 'base64')))
+    try {
+      return typeof text === 'string' && this.#known.has(fingerprintOf(certificateBytes(text)))
+    } catch {
+      return false
+    }
   }
 
   #valid(certificate: Certificate, roles: readonly Role[], now: number | undefined): Certificate {

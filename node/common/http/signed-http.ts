@@ -9,10 +9,11 @@
 import { randomUUID, timingSafeEqual } from 'node:crypto'
 import { bytesEqual, bytesOfHex, toHex, Writer } from '../../../proto/bytes.ts'
 import type { Certificate } from '../../../proto/certificates.ts'
-import { type Digest, digestOf, sha256, sha256Hex } from '../../../proto/crypto/hash.ts'
+import { type Digest, digestOf, sha256Hex } from '../../../proto/crypto/hash.ts'
 import { sign, verify } from '../../../proto/crypto/keys.ts'
 import { MupibError } from '../../../proto/errors.ts'
-import { certificateBytes, certificateToText } from '../../../proto/payment/certificate-text.ts'
+import { passing } from '../../../proto/memory/slab.ts'
+import { certificateBytes, certificateToText, fingerprintOf } from '../../../proto/payment/certificate-text.ts'
 import { type Role, roles } from '../../../proto/records.ts'
 import type { CertificateChecks, Identity } from './identity.ts'
 import { codeOf, type SharedKey, sharedKey } from './shared-key.ts'
@@ -89,12 +90,12 @@ function requestDigest(facts: RequestFacts): Digest {
   const { network, caller, peer, nonce, time, method, path, bodyBytes, bodyHash } = facts
   const writer = new Writer(256).digest(network).digest(caller).u8(roles[peer.role]).text(peer.name)
   writer.fixed(bytesOfHex(nonce), nonceBytes).u64(time).text(method).text(path).u64(bodyBytes).digest(bodyHash)
-  return digestOf('request', writer.finish())
+  return digestOf('request', writer.finish(passing))
 }
 
 function replyDigest({ digest, proof }: SignedRequest, status: number, body: Uint8Array): Digest {
-  const writer = new Writer(144).digest(digest).bytes(proof).u16(status).fixed(sha256(body), 32)
-  return digestOf('reply', writer.finish())
+  const writer = new Writer(144).digest(digest).bytes(proof).u16(status).digest(sha256Hex(body))
+  return digestOf('reply', writer.finish(passing))
 }
 
 /**
@@ -202,7 +203,7 @@ export function readRequest(
     throw new MupibError('bad_input', 'the body of a request is application/json', { field: 'content-type' })
   const facts = {
     network,
-    caller: sha256Hex(certificate),
+    caller: fingerprintOf(certificate),
     peer: { role, name },
     nonce: headerOf(headers, signedHeaders.nonce, /^[0-9a-f]{32}$/),
     time: Number(headerOf(headers, signedHeaders.time, /^\d{1,15}$/)),

@@ -1,6 +1,6 @@
 // A till and an auditor store each certificate once. Their rows of payments hold its SHA-256 in its place.
-import { toHex } from '../../../proto/bytes.ts'
-import { sha256 } from '../../../proto/crypto/hash.ts'
+import { bytesOfHex, toHex } from '../../../proto/bytes.ts'
+import { fingerprintOf } from '../../../proto/payment/certificate-text.ts'
 import type { Database, WriteOp } from '../storage/database.ts'
 import { CorruptionError } from '../storage/errors.ts'
 import { codec, column, table } from './table.ts'
@@ -11,10 +11,17 @@ const referenceBytes = 32
 /** SHA-256 of a certificate → its DER. Rows are never deleted. */
 const certificates = table(0xe0, [column.bytes(referenceBytes)], codec.bytes)
 
+/** The certificates that were found in each store. Rows are never deleted, so it need not be asked about them again. */
+const found = new WeakMap<Database, WeakSet<Uint8Array>>()
+
 /** Returns what a row holds in place of a certificate, and the changes that belong in the same batch as that row. */
 export function referTo(database: Database, der: Uint8Array): { reference: Uint8Array; operations: WriteOp[] } {
-  const reference = sha256(der)
-  return { reference, operations: certificates.has(database, [reference]) ? [] : [certificates.put([reference], der)] }
+  const reference = bytesOfHex(fingerprintOf(der))
+  const stored = found.getOrInsertComputed(database, () => new WeakSet())
+  if (!stored.has(der) && !certificates.has(database, [reference]))
+    return { reference, operations: [certificates.put([reference], der)] }
+  stored.add(der)
+  return { reference, operations: [] }
 }
 
 /** Returns the certificate that a row refers to. Rows from before format 8 hold the certificate itself. */

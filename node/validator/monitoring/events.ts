@@ -25,7 +25,9 @@ export interface LogEvent {
  */
 export function createLog(level: LogLevel, name: string): Log {
   const options = { level, base: { node: name }, timestamp: pino.stdTimeFunctions.isoTime }
-  return pino({ ...options, hooks: { streamWrite: printableJson } }, pino.destination({ sync: true }))
+  // A till logs the price of each sale. pino would get the same digits by catching an error of `JSON.stringify`.
+  const serializers = { price: (value: unknown) => (typeof value === 'bigint' ? JSON.rawJSON(String(value)) : value) }
+  return pino({ ...options, serializers, hooks: { streamWrite: printableJson } }, pino.destination({ sync: true }))
 }
 
 /** Sends events to the log and to subscribers of /events. */

@@ -103,7 +103,7 @@ class Schedule implements World {
     const epochs = createEpochs(this.#succession?.charters.submitted ?? new Map())
     this.#invariants = [createAgreement(), validity, createOutcomes(), createVotes(), epochs, createClosings()]
     const all = [...Array(nodesOf(scenario)).keys()]
-    const conspiracy = new WeakMap()
+    const conspiracy = new WeakMap<object, 0 | 1>()
     this.validators = [...all, ...(scenario.twins?.of ?? [])].map((index, position) => {
       const injected = this.#adversaryOf(index, conspiracy, own)
       return new Validator(this, position, { index, injected, wrongFrom: scenario.wrongFrom[index] })
