@@ -73,7 +73,7 @@ export class Funds {
     const { state } = this.#context
     if (state.hasHeldLarge) await this.#unfit.returnLate()
     const attempt = (): Promise<T | MupibError> =>
-      this.#withSignedTokens(begin).catch(error => (shortages.includes(error?.code) ? error : Promise.reject(error)))
+      this.payAsItIs(begin).catch(error => (shortages.includes(error?.code) ? error : Promise.reject(error)))
     const first = await attempt()
     if (!(first instanceof MupibError)) return first
     return this.#refilling.run(async () => {
@@ -89,13 +89,9 @@ export class Funds {
     })
   }
 
-  /** If `begin` finds a token that the bank has not signed, returns all such tokens and calls it again (U15). */
-  #withSignedTokens<T>(begin: () => Promise<T>): Promise<T> {
-    return begin().catch(async error => {
-      if (error?.code !== 'bad_signature') throw error
-      await this.#unfit.returnUnsigned()
-      return begin()
-    })
+  /** Like `pay`, but makes no change and no top-up. */
+  payAsItIs<T>(begin: () => Promise<T>): Promise<T> {
+    return this.#unfit.withoutUnsigned(begin)
   }
 
   /**
@@ -189,7 +185,8 @@ export class Funds {
     // Tokens that are too old to pay would expire in a wallet that nobody looks after.
     const late = this.#context.state.tokensIn('free').filter(token => !held.has(token))
     await returnToBank(this.#context, this.#recovery, late)
-    const now = late.length > 0 ? await this.#askBank() : bank
+    const wasRefunded = await this.#unfit.finishUnsigned()
+    const now = wasRefunded || late.length > 0 ? await this.#askBank() : bank
     const allowed = min(now.balance, topUp)
     await this.#withdraw(allowed > lacking ? allowed - (allowed % now.values[0]!) : lacking, now, need)
   }

@@ -37,6 +37,7 @@
 // U15 A wallet takes the tokens that its bank has published, because the ledger judges them by their hashes alone. Vendors
 //    also want the bank's signature. The wallet checks that in its first payment after it opens, and in each payment that
 //    fails. Once one is false, it checks every payment before it signs, and returns all tokens with false signatures.
+//    It does not top up while such a return is open.
 
 import type { Digest } from '../../proto/crypto/hash.ts'
 import { assert } from '../../proto/errors.ts'

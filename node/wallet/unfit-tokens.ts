@@ -3,6 +3,7 @@
 // Tokens become too old to pay with (U14). A wallet with one value spends its oldest tokens first, but with denominations,
 // a value that no price needs would stay in stock until its money is lost. And a dishonest bank, or a thief of its key, can
 // publish tokens with false signatures (U15).
+import type { LooseToken } from '../../proto/token.ts'
 import { atMost } from '../common/runtime/timers.ts'
 import type { RecoveryHooks, WalletContext } from './context.ts'
 import type { Entry } from './entries.ts'
@@ -22,6 +23,7 @@ export class UnfitTokens {
   readonly #context: WalletContext
   readonly #recovery: RecoveryHooks
   #lookedAt = 0
+  #returningUnsigned: Promise<void> | undefined
 
   constructor(context: WalletContext, recovery: RecoveryHooks) {
     this.#context = context
@@ -35,22 +37,49 @@ export class UnfitTokens {
   async returnLate(): Promise<void> {
     if (Math.abs(Date.now() - this.#lookedAt) < intervalMs) return
     this.#lookedAt = Date.now()
-    if (this.#late().length + this.#openReturns().length === 0) return
+    if (this.#late().length + this.#openReturns(isLate).length === 0) return
     await this.#atBank(() =>
       Promise.all([
-        this.#recovery.resume(this.#openReturns()),
+        this.#recovery.resume(this.#openReturns(isLate)),
         returnToBank(this.#context, this.#recovery, this.#late()),
       ]),
     )
   }
 
-  /** Returns all free tokens that their bank has not signed. Called and fails like `returnLate`. */
-  async returnUnsigned(): Promise<void> {
+  /**
+   * Calls `begin`, which signs a payment. If that finds a token that the bank has not signed, returns all such tokens and
+   * calls it again. The caller has checked that the store is no old copy.
+   */
+  withoutUnsigned<T>(begin: () => Promise<T>): Promise<T> {
+    return begin().catch(async error => {
+      if (error?.code !== 'bad_signature') throw error
+      // A large wallet takes seconds to check, so concurrent payments share that work.
+      this.#returningUnsigned ??= this.#returnUnsigned().finally(() => {
+        this.#returningUnsigned = undefined
+      })
+      await this.#returningUnsigned
+      return begin()
+    })
+  }
+
+  #returnUnsigned(): Promise<void> {
     const { home, state } = this.#context
-    await this.#atBank(() => {
+    return this.#atBank(() => {
       const unsigned = state.tokensIn('free').filter(token => isUnsigned(home, token))
       return returnToBank(this.#context, this.#recovery, unsigned)
     })
+  }
+
+  /**
+   * Finishes the open returns of unsigned tokens, and returns whether there were any. Throws why one stays open. A top-up
+   * calls this first, or a bank that takes nothing back could turn the whole account into such tokens.
+   */
+  async finishUnsigned(): Promise<boolean> {
+    const { home, state } = this.#context
+    const open = this.#openReturns(token => isUnsigned(home, token))
+    const outcomes = await this.#recovery.resume(open.filter(entry => state.bankOf(entry) === home.own.bank))
+    for (const { problem } of outcomes) if (problem) throw problem
+    return outcomes.length > 0
   }
 
   async #atBank(send: () => Promise<unknown>): Promise<void> {
@@ -66,7 +95,7 @@ export class UnfitTokens {
     return this.#context.state.tokensIn('free').filter(isLate)
   }
 
-  #openReturns(): Entry[] {
-    return this.#context.state.openEntries.filter(entry => entry.kind === 'return' && entry.payment.tokens.some(isLate))
+  #openReturns(holds: (token: LooseToken) => boolean): Entry[] {
+    return this.#context.state.openEntries.filter(entry => entry.kind === 'return' && entry.payment.tokens.some(holds))
   }
 }

@@ -3,9 +3,11 @@ import { afterEach, expect, it, onTestFinished, vi } from 'vitest'
 import { bytesEqual } from '../../proto/bytes.ts'
 import { domainPrefix } from '../../proto/crypto/hash.ts'
 import { sodium } from '../../proto/crypto/sodium.ts'
+import { MupibError } from '../../proto/errors.ts'
+import { Returns } from '../bank/tokens/returns.ts'
 import { PartyWorld } from '../testing/parties/party-world.ts'
 import { eventually } from '../testing/waiting.ts'
-import { openWallet } from './http/open-wallet.ts'
+import { clientScheme, openWallet } from './http/open-wallet.ts'
 import { Market } from './http/testing/market.ts'
 
 afterEach(() => vi.restoreAllMocks())
@@ -89,17 +91,48 @@ it('notices them as they come back from a payment that failed before the wallet 
   expect(await buy(wallet)).toBe('delivered')
 })
 
-it('loses one paid call to them, and stops topping up at a bank that goes on', async () => {
+/** Returns a market, a wallet there, and a function that makes a call and returns its status or the code of its error. */
+async function atMarket(topUp) {
   const market = await Market.start()
   const wallet = await openWallet(market.folder)
   onTestFinished(() => wallet.close())
   const call = () =>
     wallet
-      .fetch({ maxPrice: 2, topUp: 2 })(market.url)
+      .fetch({ maxPrice: 2, topUp })(market.url)
       .then(response => response.text().then(() => response.status))
       .catch(error => error.code)
+  return { market, wallet, call }
+}
+
+it('loses one paid call to them, and signs no other', async () => {
+  const { market, call } = await atMarket(2)
   expect(await call()).toBe(200)
   expect(await falsely(async () => [await call(), await call()])).toEqual(['refused', 'insufficient_tokens'])
   expect(await call()).toBe(200)
   expect(market.charged).toEqual([2, 2])
+})
+
+it('loses one call of an x402 client to them', async () => {
+  const { market, wallet, call } = await atMarket(2)
+  const scheme = clientScheme(wallet, { maxPrice: 2, topUp: 2 })
+  const [accepted] = JSON.parse(atob((await fetch(market.url)).headers.get('payment-required'))).accepts
+  await call()
+  await falsely(async () => {
+    const paymentPayload = { ...(await scheme.createPaymentPayload(2, accepted)), accepted }
+    const { status } = await fetch(market.url, {
+      headers: { 'payment-signature': btoa(JSON.stringify(paymentPayload)) },
+    })
+    expect(status).toBe(402)
+    await scheme.schemeHooks.onPaymentResponse({ paymentPayload })
+    await expect(scheme.createPaymentPayload(2, accepted)).rejects.toMatchObject({ code: 'insufficient_tokens' })
+  })
+})
+
+it('tops up no more until the bank has taken them back', async () => {
+  const { call } = await atMarket(10)
+  const returns = vi.spyOn(Returns.prototype, 'returnTokens').mockRejectedValue(new MupibError('refused', 'not now'))
+  expect(await falsely(async () => [await call(), await call(), await call()])).toEqual(Array(3).fill('refused'))
+  expect(new Set(returns.mock.calls.map(([{ time }]) => time)).size).toBe(1)
+  returns.mockRestore()
+  expect(await call()).toBe(200)
 })

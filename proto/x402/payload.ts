@@ -64,7 +64,7 @@ function writeTokens(writer: Writer, tokens: readonly LooseToken[]): Writer {
   return writer
 }
 
-/** The last moment that a `Date` can hold. The till stores a payment's times as dates. */
+/** The last moment that a `Date` can hold. The till presents a payment's times as dates. */
 const timeMax = 8.64e15
 
 function readTime(reader: Reader): number {

@@ -165,8 +165,9 @@ export function clientScheme(wallet: Wallet, limits: SpendingLimits): ClientSche
     },
     schemeHooks: {
       async onPaymentResponse({ paymentPayload, settleResponse }) {
-        const entry = calls.openWith(paymentPayload.payload)
-        if (entry && settleResponse?.extra) await calls.storeReply(entry, settleResponse.extra)
+        const sent = calls.openWith(paymentPayload.payload)
+        const entry = sent && settleResponse?.extra ? await calls.storeReply(sent, settleResponse.extra) : sent
+        if (entry?.state === 'open') core.state.noteUnspent(entry.payment.tokens)
       },
     },
   }
