@@ -153,7 +153,7 @@ export function addBooks(auditor: Command): void {
       const failed = reconciled.checks.filter(({ holds }) => !holds)
       if (failed.length === 0)
         throw new MupibError('unreachable', `not checked: ${unchecked.map(({ check }) => check).join(', ')}`, {
-          hint: 'start whoever is missing, and repeat',
+          hint: 'the report says why; start whoever is missing, and repeat',
         })
       throw new MupibError('refused', `${failed.length} of ${reconciled.checks.length} checks do not hold`)
     })

@@ -136,3 +136,11 @@ it('tops up no more until the bank has taken them back', async () => {
   returns.mockRestore()
   expect(await call()).toBe(200)
 })
+
+it('tops up although the bank does not know one of them, as after a restore from a damaged backup', async () => {
+  const { wallet, call } = await atMarket(10)
+  await falsely(() => wallet.withdraw(1))
+  vi.spyOn(Returns.prototype, 'returnTokens').mockRejectedValue(new MupibError('not_found', 'no such token'))
+  await wallet.withdraw(1)
+  expect(await call()).toBe(200)
+})
