@@ -210,6 +210,27 @@ describe('a pruned record', () => {
     expect(await followed(net, client, { payments: false })).toEqual([0])
   })
 
+  it('does not end a submission on the word of f validators, so the first whole answer needs no polling', async () => {
+    const { net, client } = await setUp(4)
+    const { digest, answer } = tokenBlock(net.ledger)
+    const [liar, ...behind] = net.validators
+    const replies = []
+    liar!.script = (frame, reply) => {
+      if (frame.type === 'submit') reply({ type: 'answer', answer: { ...answer, transactionLeaves: [] } })
+      return frame.type === 'submit'
+    }
+    for (const validator of behind)
+      validator.script = (frame, reply) => {
+        if (frame.type === 'submit' && frame.answer) replies.push(reply)
+        return frame.type === 'submit' || frame.type === 'queryRecord'
+      }
+    const answered = client.submit(decodeRecord(net.ledger.records.get(digest)!))
+    await until(() => replies.length >= behind.length)
+    replies[0]({ type: 'answer', answer })
+    expect((await answered).transactions).toHaveLength(1)
+    expect(behind.flatMap(({ frames }) => frames).filter(({ type }) => type === 'queryRecord')).toEqual([])
+  })
+
   it('comes whole from one archive, for which a submission waits', async () => {
     const { net, client } = await setUp()
     const { digest } = tokenBlock(net.ledger)

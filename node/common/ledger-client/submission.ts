@@ -8,6 +8,7 @@ import { limits } from '../../../proto/limits.ts'
 import { type SignedRecord, shareSignature } from '../../../proto/records.ts'
 import { type ClientFrame, encodeClientFrame } from '../../../proto/wire/client-messages.ts'
 import { type Backoff, createBackoff } from '../runtime/backoff.ts'
+import { isPruned } from './answers.ts'
 import { areOverdue, mayPass, Question, type RequestContext } from './requests.ts'
 import { clientSettings } from './settings.ts'
 import type { VerifiedAnswer } from './types.ts'
@@ -25,6 +26,8 @@ export class Submission extends Question<VerifiedAnswer> {
   /** Who was asked for the answer, and since when. */
   readonly #asked = new Map<ValidatorLink, number>()
   readonly #refusals = new Map<ValidatorLink, MupibError>()
+  /** Who has answered without the verdicts of the payments. */
+  readonly #pruned = new Set<ValidatorLink>()
   /** The pauses after the first, which is fixed. */
   readonly #repeats: Backoff
   #repeatAt: number
@@ -78,7 +81,10 @@ export class Submission extends Question<VerifiedAnswer> {
       const answer = this.context.verified(link, frame.answer, this.record.digest)
       if (answer) {
         link.isLate = false
-        this.settle(answer)
+        if (isPruned(answer)) this.#pruned.add(link)
+        // A liar can leave out the payments. If that ended the submission, the client would have to poll the others for them.
+        if (isPruned(answer) && this.#pruned.size <= this.context.faults) this.#askOthers()
+        else this.settle(answer)
       } else {
         if (!link.isDistrusted) this.retries.later(link)
         this.#askOthers()
@@ -123,6 +129,7 @@ export class Submission extends Question<VerifiedAnswer> {
     super.reset()
     this.#asked.clear()
     this.#refusals.clear()
+    this.#pruned.clear()
   }
 
   override tick(now: number): void {
