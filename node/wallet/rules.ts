@@ -36,7 +36,7 @@
 // U14 Before a payment, a wallet with denominations returns the tokens that are past their pay-by date.
 // U15 A wallet takes the tokens that its bank has published, because the ledger judges them by their hashes alone. Vendors
 //    also want the bank's signature. The wallet checks that in its first payment after it opens, and in each payment that
-//    fails. Once one is false, it checks every payment before it signs, and returns all tokens with false signatures.
+//    fails. Once it has found a false one, it checks every payment before it signs, and returns all tokens with false signatures.
 //    It does not top up while such a return is open.
 
 import type { Digest } from '../../proto/crypto/hash.ts'

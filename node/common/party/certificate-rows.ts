@@ -11,7 +11,7 @@ const referenceBytes = 32
 /** SHA-256 of a certificate → its DER. Rows are never deleted. */
 const certificates = table(0xe0, [column.bytes(referenceBytes)], codec.bytes)
 
-/** The certificates that were found in each store. Rows are never deleted, so it need not be asked about them again. */
+/** The certificates that `referTo` has found in each store. No row is ever deleted, so it looks each up only once. */
 const found = new WeakMap<Database, WeakSet<Uint8Array>>()
 
 /** Returns what a row holds in place of a certificate, and the changes that belong in the same batch as that row. */

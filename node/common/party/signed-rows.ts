@@ -1,5 +1,5 @@
 // Payments and signed statements in the rows of a wallet, a till and an auditor. They are stored as bytes: as hex in JSON
-// they would be twice as long, and packing them again would take longer than signing them.
+// they would be twice as long, and only the slower deflate would win that room back (packing.ts).
 import { bytesOfHex, Reader, toHex, Writer } from '../../../proto/bytes.ts'
 import { signatureBytes } from '../../../proto/crypto/keys.ts'
 import { limits } from '../../../proto/limits.ts'

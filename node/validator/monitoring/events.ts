@@ -25,7 +25,7 @@ export interface LogEvent {
  */
 export function createLog(level: LogLevel, name: string): Log {
   const options = { level, base: { node: name }, timestamp: pino.stdTimeFunctions.isoTime }
-  // A till logs the price of each sale. pino would get the same digits by catching an error of `JSON.stringify`.
+  // A till logs the price of each sale. Without this, pino would throw and catch an error for each such bigint.
   const serializers = { price: (value: unknown) => (typeof value === 'bigint' ? JSON.rawJSON(String(value)) : value) }
   return pino({ ...options, serializers, hooks: { streamWrite: printableJson } }, pino.destination({ sync: true }))
 }
