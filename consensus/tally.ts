@@ -26,8 +26,7 @@ export function countVote(turn: Turn, vote: Vote): QuorumCertificate | undefined
   takeReceipt(core, vote)
   if (!isInWindow(core, vote.view)) return undefined
   const round = roundOf(core, vote.view)
-  const votes = round.votes.get(vote.signer) ?? noVotes()
-  round.votes.set(vote.signer, votes)
+  const votes = round.votes.getOrInsertComputed(vote.signer, () => noVotes())
   const before = votes[vote.kind]
   if (before) {
     if (!sameBallot(before, vote)) accuse(turn, round, before, vote)

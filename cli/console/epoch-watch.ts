@@ -33,9 +33,7 @@ export class EpochWatch {
   }
 
   #ask(name: string): Promise<void> {
-    const asking = this.#asking.get(name) ?? this.#learn(name).finally(() => this.#asking.delete(name))
-    this.#asking.set(name, asking)
-    return asking
+    return this.#asking.getOrInsertComputed(name, () => this.#learn(name).finally(() => this.#asking.delete(name)))
   }
 
   async #learn(name: string): Promise<void> {

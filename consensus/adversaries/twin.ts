@@ -24,8 +24,8 @@ export const twin: Wrap = (first, context) => {
   const peers = [...Array(context.config.validators).keys()].filter(peer => peer !== context.config.self)
 
   const remember = (name: string, copy: 0 | 1): void => {
-    const known = askers.get(name) ?? new Set()
-    askers.set(name, known.add(copy))
+    const known = askers.getOrInsertComputed(name, () => new Set())
+    known.add(copy)
   }
 
   const outgoing = (copy: 0 | 1, effect: Effect): readonly Effect[] => {

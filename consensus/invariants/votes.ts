@@ -29,11 +29,8 @@ export function createVotes(): Invariant {
   const lostUpTo = new Map<number, number>()
   const suspended = new Set<number>()
   const signedBy = (node: number, view: number): Signed => {
-    const views = nodes.get(node) ?? new Map<number, Signed>()
-    nodes.set(node, views)
-    const signed = views.get(view) ?? {}
-    views.set(view, signed)
-    return signed
+    const views = nodes.getOrInsertComputed(node, () => new Map<number, Signed>())
+    return views.getOrInsertComputed(view, () => ({}))
   }
   const faultOf = (node: number, event: CoreEvent): string | undefined => {
     const lost = lostUpTo.get(node)

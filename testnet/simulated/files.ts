@@ -149,8 +149,8 @@ export class Files {
 
   /** Calls back with the name of what changes in a folder, until the returned function is called. */
   watch(folder: string, watcher: (name: string) => void): () => void {
-    const watchers = this.#watchers.get(folder) ?? new Set()
-    this.#watchers.set(folder, watchers.add(watcher))
+    const watchers = this.#watchers.getOrInsertComputed(folder, () => new Set())
+    watchers.add(watcher)
     return () => watchers.delete(watcher)
   }
 }

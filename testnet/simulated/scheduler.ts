@@ -297,9 +297,7 @@ export class Scheduler {
 
   /** The party of this name. */
   party(name: string): Party {
-    const party = this.#parties.get(name) ?? new Party(this, name)
-    this.#parties.set(name, party)
-    return party
+    return this.#parties.getOrInsertComputed(name, () => new Party(this, name))
   }
 
   /**

@@ -76,8 +76,7 @@ export class Authorizations {
     const last = await this.whenStored(payment)
     if (last?.statement.answer !== 'pending') return last
     return new Promise(resolve => {
-      const waiters = this.#waiters.get(payment) ?? new Set()
-      this.#waiters.set(payment, waiters)
+      const waiters = this.#waiters.getOrInsertComputed(payment, () => new Set())
       const tell = (authorization: SignedAuthorization): void => {
         clearTimeout(timer)
         waiters.delete(tell)

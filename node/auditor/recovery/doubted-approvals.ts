@@ -118,8 +118,7 @@ export class DoubtedApprovals {
   async list(): Promise<DoubtedApproval[]> {
     const byVendor = new Map<string, DoubtedApproval[]>()
     for await (const doubted of this.#context.money.doubtedApprovals()) {
-      const listed = byVendor.get(doubted.vendorName) ?? []
-      byVendor.set(doubted.vendorName, listed)
+      const listed = byVendor.getOrInsert(doubted.vendorName, [])
       if (listed.length < listedOfVendorMax && this.#awaiting.has(doubted.payload)) listed.push(doubted)
     }
     return [...byVendor.values()].flat()

@@ -92,7 +92,7 @@ export class BudgetQueue {
     // what a caller had in an earlier rush must not count against it
     if (this.#waiting.size === 0) this.#order.clear()
     if (!this.#waiting.has(caller)) this.#order.charge(caller, 0)
-    this.#waiting.set(caller, (this.#waiting.get(caller) ?? new Set<Waiting>()).add(waiting))
+    this.#waiting.getOrInsertComputed(caller, () => new Set<Waiting>()).add(waiting)
     if (!this.#isServing) void this.#serve()
     return () => this.#leave(caller, waiting)
   }

@@ -10,12 +10,9 @@ const compiled = new Map<string, ReturnType<Compile>>()
 /** Fastify's factory of validators, but a schema gets the one that was made for its like. */
 export function buildValidator(schemas: unknown, options: unknown): Compile {
   const kind = JSON.stringify([schemas, options])
-  const compile = builders.get(kind) ?? build(schemas as never, options as never)
-  builders.set(kind, compile)
+  const compile = builders.getOrInsertComputed(kind, () => build(schemas as never, options as never))
   return (route => {
     const name = kind + JSON.stringify((route as { schema: unknown }).schema)
-    const known = compiled.get(name) ?? compile(route)
-    compiled.set(name, known)
-    return known
+    return compiled.getOrInsertComputed(name, () => compile(route))
   }) as Compile
 }

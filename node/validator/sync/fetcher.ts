@@ -73,9 +73,7 @@ class Paces {
   #silenceMs = silenceMsFirst
 
   #of(peer: number): Pace {
-    const pace = this.#paces.get(peer) ?? { slowness: 0, restsUntil: 0, timeout: undefined }
-    this.#paces.set(peer, pace)
-    return pace
+    return this.#paces.getOrInsertComputed(peer, () => ({ slowness: 0, restsUntil: 0, timeout: undefined }))
   }
 
   rests(peer: number): boolean {

@@ -11,8 +11,7 @@ export const agreement: Checker = run => {
     const { node, height, digest, parent, view } = final
     const other = first.get(height)
     const place = { nodes: [other?.node ?? node, node], views: [other?.view ?? view, view] }
-    const chain = chains.get(node) ?? new Map<number, string>()
-    chains.set(node, chain)
+    const chain = chains.getOrInsertComputed(node, () => new Map<number, string>())
     const own = chain.get(height)
     if (own !== undefined && own !== digest)
       inquiry.broken(`height ${height}: ${node} made ${brief(own)} final, and ${brief(digest)} later`, place)

@@ -27,8 +27,7 @@ function spendsBySerial(run: Run): Map<string, Spend[]> {
     const returned = returns.get(call)
     // A refused call had no effect, so it does not widen the record's interval.
     if (returned?.result === 'refused') continue
-    const known = records.get(record) ?? { fromMs: at, toMs: Infinity, tokens }
-    records.set(record, known)
+    const known = records.getOrInsertComputed(record, () => ({ fromMs: at, toMs: Infinity, tokens }))
     known.fromMs = Math.min(known.fromMs, at)
     if (returned?.result !== 'ok') continue
     if (known.toMs === Infinity) known.tokens = returned.tokens
@@ -37,7 +36,7 @@ function spendsBySerial(run: Run): Map<string, Spend[]> {
   const bySerial = new Map<string, Spend[]>()
   for (const [record, { fromMs, toMs, tokens }] of records)
     for (const { serial, ...answer } of tokens)
-      bySerial.set(serial, [...(bySerial.get(serial) ?? []), { ...answer, record, fromMs, toMs }])
+      bySerial.getOrInsert(serial, []).push({ ...answer, record, fromMs, toMs })
   return bySerial
 }
 

@@ -34,7 +34,7 @@ export const crashedEqualOthers: Checker = run => {
     if (store.check === 'damaged') inquiry.broken(`the store of ${store.node} is damaged`)
     else if (store.check === 'unread') inquiry.broken(`the store of ${store.node} cannot be read: ${store.content}`)
     // I16 compares pruned stores
-    else if (store.pruned === undefined) byHeight.set(store.height, [...(byHeight.get(store.height) ?? []), store])
+    else if (store.pruned === undefined) byHeight.getOrInsert(store.height, []).push(store)
   }
   for (const [height, stores] of byHeight) {
     const [reference] = stores

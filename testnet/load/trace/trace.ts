@@ -97,7 +97,7 @@ function readItem(text: string, line: number): string {
 function readPurchases(utf8: Uint8Array, options: PriceOptions): { purchases: Purchase[]; ignored: string[] } {
   // Names repeat, so purchases share them. That lets the longest trace fit into a small heap.
   const texts = new Map<string, string>()
-  const shared = (cell: string): string => texts.get(cell) ?? texts.set(cell, textOfCell(cell)).get(cell)!
+  const shared = (cell: string): string => texts.getOrInsertComputed(cell, () => textOfCell(cell))
   const purchases: Purchase[] = []
   const large = new LargePrices(options)
   const ignored = readTable(utf8, layout, (row: Row, line, delimiter) => {

@@ -153,8 +153,7 @@ export class Relay {
       this.#endFlapping(lane)
       if (!rules.flap) continue
       const key = `${rules.flap.downMs} ${rules.flap.upMs}`
-      const together = flapping.get(key) ?? { lanes: new Set(), isDown: false, timer: undefined }
-      flapping.set(key, together)
+      const together = flapping.getOrInsertComputed(key, () => ({ lanes: new Set(), isDown: false, timer: undefined }))
       together.lanes.add(lane)
       lane.flapping = together
     }

@@ -135,7 +135,7 @@ const answeredSoon: Checker = run => {
   const inquiry = new Inquiry('I9', 'a client has its answer once the honest validators have decided')
   const decided = new Map<string, Map<string, number>>()
   for (const { node, at, records } of honestFinals(run))
-    for (const record of records) decided.set(record, (decided.get(record) ?? new Map()).set(node, at))
+    for (const record of records) decided.getOrInsertComputed(record, () => new Map()).set(node, at)
   const restarts = [...eventsOf(run, 'life')].filter(
     ({ node, state }) => state === 'ready' && run.validators.includes(node),
   )

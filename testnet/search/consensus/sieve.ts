@@ -31,8 +31,7 @@ export class Sieve {
   passes(message: Message | undefined, view: number, validator: number, now: number): boolean {
     const kind = message ? kindOf(message) : 'data'
     const name = `${kind} ${view} ${validator}`
-    const closedUntil = this.#closedUntil.get(name) ?? now + this.#drawMs(kind)
-    this.#closedUntil.set(name, closedUntil)
+    const closedUntil = this.#closedUntil.getOrInsertComputed(name, () => now + this.#drawMs(kind))
     return now >= closedUntil
   }
 
