@@ -12,7 +12,7 @@ if (process.platform === 'win32') {
   process.exit(2)
 }
 
-// Node gives up on each address of a host but the last after 250 ms, so a machine without IPv6 would never reach a
+// Node gives up on each address of a host but the last after 500 ms, so a machine without IPv6 would never reach a
 // distant host that has addresses of both families.
 setDefaultAutoSelectFamilyAttemptTimeout(2_500)
 

@@ -14,4 +14,4 @@ export function generate(out: string): Promise<void> {
   })
 }
 
-if (process.argv[1] === path('generate.ts')) await generate(path('generated/mupib.js'))
+if (import.meta.main) await generate(path('generated/mupib.js'))

@@ -309,8 +309,6 @@ export async function createGossip(options: GossipOptions): Promise<Gossip> {
       // Gossipsub would wait without limit until every peer has read what is queued for it.
       for (const stream of host.libp2p.getConnections().flatMap(({ streams }) => streams))
         if (sub.protocols.includes(stream.protocol)) stream.abort(new Error('gossip has stopped'))
-      // It also leaves its next heartbeat set, which would keep the process for up to a second.
-      clearTimeout((sub as unknown as { status: { heartbeatTimeout?: NodeJS.Timeout } }).status.heartbeatTimeout)
       await stop(sub)
     },
   }

@@ -1,5 +1,5 @@
 // The `fetch` with which a wallet calls sellers. Node's own gives up after five silent minutes, on a call that is then
-// charged all the same. From version 26 on it also speaks HTTP/2, over which a paid stream can block the very message
+// charged all the same. It also speaks HTTP/2, over which a paid stream can block the very message
 // that pays for it, and a call is lost when a proxy retires its connection. Browsers ignore the option that changes both.
 
 interface Dispatcher {
@@ -10,9 +10,8 @@ interface Dispatcher {
 /** A paywall answers 504 after its own timeout, which is at most an hour. A stream may be silent for any time. */
 const patience = { headersTimeout: 3_660_000, bodyTimeout: 0, allowH2: false }
 
-/** Node's `fetch` keeps its dispatcher under one of these. An application may have set its own, such as a proxy's. */
-const isUndici8 = Number.parseInt(globalThis.process?.versions?.undici ?? '0', 10) >= 8
-const globalDispatcher = Symbol.for(`undici.globalDispatcher.${isUndici8 ? 2 : 1}`)
+/** Node's `fetch` keeps its dispatcher here. An application may have set its own, such as a proxy's. */
+const globalDispatcher = Symbol.for('undici.globalDispatcher.2')
 
 const usual = (): Dispatcher => (globalThis as unknown as Record<symbol, Dispatcher>)[globalDispatcher]!
 

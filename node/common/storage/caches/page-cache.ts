@@ -1,5 +1,5 @@
 // Keeps pages of the state tree in a few large buffers, and forgets the oldest buffer first. A general cache has several
-// objects for each page, which the garbage collector must visit, and each small buffer holds on to 8 KiB of Node's pool.
+// objects for each page, which the garbage collector must visit, and each small buffer holds on to 64 KiB of Node's pool.
 
 export const chunkBytes = 64 * 1024
 const lengthBytes = 2
