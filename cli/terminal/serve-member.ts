@@ -1,6 +1,6 @@
 // Runs a bank or an auditor as a process: first it becomes the owner of its store, if that is in PostgreSQL.
 
-import type { Registry } from 'prom-client'
+import type { Registry } from '@prometheus-io/client'
 import { addTimeRoute } from '../../node/common/http/time-route.ts'
 import type { LedgerClient } from '../../node/common/ledger-client/types.ts'
 import { FailStop } from '../../node/common/party/fail-stop.ts'

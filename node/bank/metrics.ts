@@ -1,5 +1,5 @@
 // The bank's own metrics: what it owes, and what waits for the ledger. Amounts are in minor units.
-import { Gauge, type Registry } from 'prom-client'
+import { Gauge, type Registry } from '@prometheus-io/client'
 import type { Bank } from './bank.ts'
 
 /** Adds the bank's metrics. A scrape reads only a few rows. */

@@ -1,4 +1,4 @@
-import { Registry } from 'prom-client'
+import { Registry } from '@prometheus-io/client'
 import { expect, it, onTestFinished } from 'vitest'
 import { toHex } from '../../../proto/bytes.ts'
 import { createAmount } from '../../../proto/money.ts'

@@ -1,6 +1,6 @@
 // The auditor's own metrics: its float and exposure, what banks have not carried out, its queues, and its answers.
 // Amounts are in minor units.
-import { Counter, Gauge, type Registry } from 'prom-client'
+import { Counter, Gauge, type Registry } from '@prometheus-io/client'
 import { limits } from '../../../proto/limits.ts'
 import { storeLost } from '../../../proto/statements.ts'
 import type { Auditor } from '../auditor.ts'

@@ -1,6 +1,7 @@
 // What the service of a bank or an auditor shows of who owns its store, and the gate that silences a former owner.
+
+import { Gauge, type Registry } from '@prometheus-io/client'
 import type { FastifyInstance } from 'fastify'
-import { Gauge, type Registry } from 'prom-client'
 import { MupibError } from '../../../proto/errors.ts'
 import { lastTerm } from '../postgres/history.ts'
 import type { OwnedStore } from '../postgres/owned-store.ts'

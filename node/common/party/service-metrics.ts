@@ -1,6 +1,7 @@
 // Metrics of banks, auditors and tills, in addition to those of every program.
+
+import { Counter, Gauge, Histogram, Registry } from '@prometheus-io/client'
 import type { FastifyInstance } from 'fastify'
-import { Counter, Gauge, Histogram, Registry } from 'prom-client'
 import { standbyHeader } from '../http/failover.ts'
 import { measureProgram } from '../http/program-metrics.ts'
 import type { LedgerClient } from '../ledger-client/types.ts'

@@ -1,7 +1,8 @@
 // What answers at a service's address while it starts or stands by. It signs nothing, so no caller can take one of its
 // replies for the party's word.
+
+import type { Registry } from '@prometheus-io/client'
 import Fastify, { type FastifyInstance } from 'fastify'
-import type { Registry } from 'prom-client'
 import { MupibError } from '../../../../proto/errors.ts'
 import { allowWalletPagesAtStandby } from '../../http/cors.ts'
 import { standbyHeader, startingMark } from '../../http/failover.ts'
