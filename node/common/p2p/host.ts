@@ -17,9 +17,9 @@ import { deadline } from '../runtime/deadline.ts'
 import { withoutPeerId } from './address-book.ts'
 import { MuxerGuard } from './guarded-muxer.ts'
 import { admitSocket, guardSocket, Strangers } from './guarded-sockets.ts'
-import { withJoinedWrites } from './joined-writes.ts'
 import { networkLimits } from './limits.ts'
 import { noiseCrypto, onlyEd25519 } from './noise-crypto.ts'
+import { withCheckedLengths } from './packet-lengths.ts'
 import { isNode, type PeerRole, Places } from './places.ts'
 import { createPeerScore, type PeerScore } from './score.ts'
 
@@ -130,7 +130,7 @@ function createNode(
     ],
     // another network's prologue fails the handshake, even between keys known to both
     connectionEncrypters: [
-      withJoinedWrites(
+      withCheckedLengths(
         noise({
           crypto: onlyEd25519(noiseCrypto),
           prologueBytes: new TextEncoder().encode(`mupib/${options.networkTag}`),

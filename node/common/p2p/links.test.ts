@@ -84,7 +84,7 @@ describe('links', () => {
 
   it('take one system call for a message, and none to say that it came', async () => {
     const [a, b] = await pair()
-    const write = vi.spyOn(Socket.prototype, 'write')
+    const writes = [vi.spyOn(Socket.prototype, '_write'), vi.spyOn(Socket.prototype, '_writev')]
     try {
       for (let i = 0; i < 200; i++) {
         a.links.send(b.host.peerId, numbered(i, 300))
@@ -92,9 +92,9 @@ describe('links', () => {
       }
       // A second call for each message would double them. Some only maintain connections: all hosts share this process,
       // and two that have just dialled each other still have things to settle.
-      expect(write.mock.calls.length).toBeLessThan(300)
+      expect(writes.flatMap(({ mock }) => mock.calls).length).toBeLessThan(300)
     } finally {
-      write.mockRestore()
+      for (const write of writes) write.mockRestore()
     }
   })
 

@@ -1,18 +1,6 @@
-// Noise sends each packet as two buffers, length and ciphertext, and libp2p's TCP writes each separately. Without
-// Nagle's algorithm that takes two system calls here and wakes the peer twice for every message. Joining the buffers
-// first makes it one.
-//
-// When processes share cores, the number of wake-ups determines latency. With this and window-grants.ts, a validator
-// writes to sockets 12 times in a view instead of 46; a test on real links counts the writes. Both use fields outside
-// libp2p's interface, and skip the optimization if those are missing.
-import type { ConnectionEncrypter, MessageStream, SecuredConnection } from '@libp2p/interface'
+// Limits on the packets of Noise.
+import type { ConnectionEncrypter, SecuredConnection } from '@libp2p/interface'
 import { requireParts } from './private-parts.ts'
-
-function joinWrites<S extends MessageStream>(stream: S): S {
-  const send = stream.send.bind(stream)
-  stream.send = data => send(data instanceof Uint8Array ? data : data.subarray())
-  return stream
-}
 
 /** What a connection of Noise 17 has beyond libp2p's interface. */
 interface Decoding {
@@ -38,8 +26,8 @@ function checkLengths<S extends { readonly connection: object }>(secured: S): S 
   return secured
 }
 
-/** Wraps an encrypter so that its connections write each packet at once. `onSecured` sees each of them. */
-export function withJoinedWrites<C>(
+/** Wraps an encrypter so that its connections check the length of each packet. `onSecured` sees each of them. */
+export function withCheckedLengths<C>(
   create: (components: C) => ConnectionEncrypter,
   onSecured: (secured: SecuredConnection) => void,
 ): (components: C) => ConnectionEncrypter {
@@ -51,8 +39,8 @@ export function withJoinedWrites<C>(
     const encrypter = create(components)
     return {
       protocol: encrypter.protocol,
-      secureInbound: (stream, options) => encrypter.secureInbound(joinWrites(stream), options).then(finish),
-      secureOutbound: (stream, options) => encrypter.secureOutbound(joinWrites(stream), options).then(finish),
+      secureInbound: (stream, options) => encrypter.secureInbound(stream, options).then(finish),
+      secureOutbound: (stream, options) => encrypter.secureOutbound(stream, options).then(finish),
     }
   }
 }
