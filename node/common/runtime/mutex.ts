@@ -68,7 +68,8 @@ export class KeyedMutex<K> {
 
   /** `signal` ends the wait for a turn, with its reason. Work that has begun goes on. */
   async run<T>(key: K, work: () => Promise<T>, signal?: AbortSignal): Promise<T> {
-    const own = this.#turns.getOrInsertComputed(key, () => ({ running: 0, waiting: new Set() }))
+    const own = this.#turns.get(key) ?? { running: 0, waiting: new Set() }
+    this.#turns.set(key, own)
     if (own.running < this.#most) own.running += 1
     else await turnIn(own, signal)
     try {
@@ -88,7 +89,9 @@ export class SingleFlight<K, T> {
   readonly #running = new Map<K, Promise<T>>()
 
   run(key: K, work: () => Promise<T>): Promise<T> {
-    return this.#running.getOrInsertComputed(key, () => work().finally(() => this.#running.delete(key)))
+    const running = this.#running.get(key) ?? work().finally(() => this.#running.delete(key))
+    this.#running.set(key, running)
+    return running
   }
 
   /** Waits for the work that has begun. Never rejects. */
