@@ -34,6 +34,7 @@ export const errorCodes = [
   'account_closed',
   'not_empty',
   'unknown_cursor',
+  'unfinished',
   // paid HTTP calls
   'payment_required',
   'payment_pending',
@@ -44,6 +45,7 @@ export const errorCodes = [
   'header_too_large',
   'ambiguous_path',
   'tab_required',
+  'method_not_allowed',
   // what the ledger answers (certified refusals)
   'number_used',
   'previous_mismatch',
