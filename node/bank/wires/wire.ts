@@ -38,6 +38,8 @@ export interface Wire {
   /** Negative for a debit. */
   readonly amount: string
   readonly date: string
+  /** The bank sets it for a backdated entry: the later day whose balances have it (BW20). */
+  readonly countsOn?: string | undefined
   /** The other party: the sender of a credit, or the receiver of a debit. */
   readonly name: string
   readonly iban: string
@@ -233,8 +235,8 @@ export const firstDayOf = (openingDate: string, closingDate: string): string =>
   openingDate < closingDate ? new Date(Date.parse(openingDate) + 86_400_000).toISOString().slice(0, 10) : closingDate
 
 /** Returns the first and the last booking day of a statement's lines. */
-export function daysOf(lines: readonly { readonly day: string }[], head: StatementHead): { from: string; to: string } {
-  const days = [...new Set(lines.map(({ day }) => day))].sort()
+export function daysOf(lines: readonly { readonly wire: Wire }[], head: StatementHead): { from: string; to: string } {
+  const days = [...new Set(lines.map(({ wire }) => wire.date || head.closingDate))].sort()
   return { from: days[0] ?? head.closingDate, to: days.at(-1) ?? head.closingDate }
 }
 

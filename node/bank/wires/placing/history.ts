@@ -1,4 +1,7 @@
 // Gathers what placement.ts needs: the lines of a statement, and what the bank has booked around its days.
+// BW20 If a statement opens with the closing balance of an earlier one, an entry that it dates before that one's last day is
+//    backdated: the balances of its booking day lack it. It counts on the day after the earlier statement, and waits.
+//    If an export shows the entry again, it counts on that same day, so that it pairs with its wire.
 import { MupibError } from '../../../../proto/errors.ts'
 import { groupBy } from '../../../common/runtime/lists.ts'
 import type { Context } from '../../context.ts'
@@ -14,7 +17,7 @@ import {
   sumOf,
   type Wire,
 } from '../wire.ts'
-import { type Booked, entryOf, type Line, lineOf } from './pairing.ts'
+import { type Booked, entryOf, haveSameReference, type Line, lineOf, pair } from './pairing.ts'
 import { type References, referencesOf } from './references.ts'
 import type { Statement } from './spans.ts'
 
@@ -39,6 +42,8 @@ export interface Incoming {
 }
 
 export interface History {
+  /** The statement, with each backdated line on the day on which it counts. */
+  readonly incoming: Incoming
   /** The newest statement of the account, and the day before which a new wire is late. */
   readonly head: StatementHead | undefined
   readonly day: string
@@ -152,6 +157,26 @@ const endOf = (pages: Paged): Omit<Statement, 'lines'> => ({
   hasMore: pages.at(-1)!.hasMore === true,
 })
 
+/** BW20. Moves each backdated line to the day on which it counts. */
+function withBackdated(incoming: Incoming, own: Statement, others: readonly Statement[], booked: Booked[]): Incoming {
+  const [{ opening, openingDate }, { closingDate }] = [own.first, own.last]
+  const earlier = others.filter(({ last }) => last.closing === opening && last.closingDate <= openingDate)
+  const continued = earlier.reduce((day, { last }) => laterOf(day, last.closingDate), '')
+  const covered = groupBy(booked, ({ day, wire }) => (day < openingDate ? '' : wire.countsOn ? 'backdated' : 'plain'))
+  const backdated = covered.get('backdated')?.map(line => ({ ...line, day: line.wire.date }))
+  const twins = backdated && pair(incoming.lines, [...(covered.get('plain') ?? []), ...backdated]).twins
+  function counted(line: Line): Line {
+    const twin = twins?.get(line)
+    const known = twin?.wire.countsOn
+    // An export that ends before that day need not have the entry, so only the real bank's reference shows that it does.
+    const isKnown = known && (known <= closingDate || haveSameReference(line, twin))
+    const day = isKnown ? known : line.day < continued && firstDayOf(continued, closingDate)
+    return day ? { ...line, day, wire: { ...line.wire, countsOn: day } } : line
+  }
+  const pages = incoming.pages.map(page => ({ ...page, lines: page.lines.map(counted) }))
+  return { ...incoming, pages, lines: pages.flatMap(page => (page.isBooked ? [] : page.lines)) }
+}
+
 /** Returns the history without what an interrupted import of this very statement has booked. */
 export async function historyOf(context: Context, incoming: Incoming): Promise<History> {
   const { wires: store } = context
@@ -187,26 +212,30 @@ export async function historyOf(context: Context, incoming: Incoming): Promise<H
   const linesOf = (names: readonly string[]): Booked[] => names.flatMap(name => shown.get(name) ?? [])
   const isBrought = (name: string, { id }: Booked): boolean => id.startsWith(name)
   const booked = [...shown].flatMap(([name, lines]) => lines.filter(line => isBrought(name, line)))
+  const own = {
+    first: before[0] ?? first,
+    ...(after.length > 0 ? { last: after.at(-1)!, hasMore: endOf(after).hasMore } : { last, hasMore }),
+    lines: linesOf(pages),
+  }
+  const statements = isAfterAll
+    ? [{ first: { ...head, opening: balance, openingDate: since }, last: head, lines: [] }]
+    : near.map(of => ({ ...endOf(of), lines: linesOf(of.map(({ name }) => name)) }))
+  const counted = withBackdated(incoming, own, statements, booked)
   return {
+    incoming: counted,
     head: isAfterAll || all.length > 0 ? head : undefined,
     day: head ? day : '',
     latest: all.reduce((latest, of) => (of.wires > 0 ? laterOf(latest, of.to) : latest), position.latest ?? ''),
-    own: {
-      first: before[0] ?? first,
-      ...(after.length > 0 ? { last: after.at(-1)!, hasMore: endOf(after).hasMore } : { last, hasMore }),
-      lines: linesOf(pages),
-    },
+    own,
     pages,
     isLatePage: before.length === 0 && joined.some(of => isNextPage({ ...of.at(-1)!, made: 0 }, first)),
     fillsIn: joined.some(of => of !== before && of[0]!.page > 1 && pages.includes(of[0]!.name)),
-    statements: isAfterAll
-      ? [{ first: { ...head, opening: balance, openingDate: since }, last: head, lines: [] }]
-      : near.map(of => ({ ...endOf(of), lines: linesOf(of.map(({ name }) => name)) })),
+    statements,
     booked: booked.sort((a, b) => rankOf(a) - rankOf(b) || a.wire.number - b.wire.number),
     since,
     until,
     gaps: head ? gaps.filter(gap => gap.to > since && gap.from <= (until || '9')) : [],
     lacking: lacking.map(id => bookedOf(context, store.wire(id)!, { closingDate: day })),
-    references: referencesOf(store, incoming.lines),
+    references: referencesOf(store, counted.lines),
   }
 }

@@ -46,7 +46,7 @@ export const lineOf = <T extends Wire>(
 ): Line<T> => ({
   id,
   wire,
-  day: wire.date || closingDate,
+  day: wire.countsOn || wire.date || closingDate,
   amount: BigInt(wire.amount),
   customer: paymentReferenceOf(wire),
 })

@@ -20,10 +20,11 @@
 // A gap that the operator has accepted hides it too, except from the statement right after the gap.
 import { groupBy } from '../../../common/runtime/lists.ts'
 import type { StoredWire } from '../store.ts'
-import { type Gap, hashOf, type StatementHead, skipsNumber, sumOf } from '../wire.ts'
+import { type Gap, hashOf, laterOf, type StatementHead, skipsNumber, sumOf } from '../wire.ts'
 import { Chain, type Ending } from './chain.ts'
 import type { History, Incoming } from './history.ts'
 import {
+  areOfTwoCustomers,
   type Booked,
   contradicts,
   haveOtherReferences,
@@ -70,7 +71,7 @@ function pairRepeats(
   const unsure = idsOf(
     chain.own.flatMap(span => bookedIn([true, false].flatMap(is => chain.day(span).mayLie(span, is)))),
   )
-  const days = new Set(chain.own.map(({ day }) => day))
+  const days = new Set([...chain.own, ...lines].map(({ day }) => day))
   const pool = booked.filter(({ id, day }) => days.has(day) && !apart.has(id))
   const pairing = pair(lines, [...pool.filter(of => !unsure.has(of.id)), ...pool.filter(of => unsure.has(of.id))])
   const { twins, guesses, rivals } = pairing
@@ -104,6 +105,18 @@ function movedFrom(
   const moved = new Map([...twins].flatMap(([line, twin]) => (fits(line, twin) ? [[line, twin.id] as const] : [])))
   const ids = new Set(moved.values())
   return new Map([...moved, ...[...rivals].filter(([, id]) => ids.has(id))].map(([line, id]) => [lines.get(line)!, id]))
+}
+
+/** BW20. Returns for each new line the id of an equal wire that has the same booking day, but counts on another day. */
+function backdatedFrom(fresh: readonly Line[], booked: readonly Booked[]): [Line, string][] {
+  const equal = groupBy(booked, ({ wire }) => `${wire.date} ${wire.amount}`)
+  return fresh.flatMap((line): [Line, string][] => {
+    // Another reference tells the two apart, unless that wire has itself come out of turn, perhaps in another export.
+    const mayBe = (twin: Booked): boolean =>
+      twin.day !== line.day && !areOfTwoCustomers(line, twin) && (!!twin.wire.doubt || !haveOtherReferences(line, twin))
+    const twin = line.wire.date && equal.get(`${line.wire.date} ${line.amount}`)?.find(mayBe)
+    return twin ? [[line, twin.id]] : []
+  })
 }
 
 /** Returns the lines of booked statements that share their wire with a span before or after theirs. */
@@ -140,10 +153,11 @@ export function place(incoming: Incoming, history: History): Placement {
   const { openingDate } = own.first
   const lacking = chain.lacking(paired)
   const doubts = new Map(chain.own.map(span => [span.day, chain.doubtOn(span)]))
+  const doubtOn = ({ day, wire }: Line): Mark['doubt'] => doubts.get(day) ?? (wire.countsOn ? 'late' : undefined)
   // A line that waits anyway must not take the place of the one that has moved, unless the real bank's reference names it.
   const named = new Set([...history.references.known.values()].map(({ id }) => id))
   const unnamed = lacking.filter(({ id }) => !named.has(id))
-  const plain = fresh.filter(line => !rivals.has(line) && !doubts.get(line.day))
+  const plain = fresh.filter(line => !rivals.has(line) && !doubtOn(line))
   const moved = [...movedFrom(fresh, lacking), ...movedFrom(plain, unnamed)]
   // The statement may also lack the wires before a gap, and those of the day on which it dates its opening balance.
   const isAfterGap = chain.misfit() !== undefined
@@ -152,12 +166,13 @@ export function place(incoming: Incoming, history: History): Placement {
   const unseen = booked.filter(({ day }) => (isAfterGap && day === history.day) || (mayCover && day === openingDate))
   const mayBeMoved = (line: Line, twin: Booked): boolean =>
     line.day !== twin.wire.date && (!haveOtherReferences(line, twin) || (isAfterGap && line.customer === twin.customer))
-  for (const [line, id] of [...movedFrom(fresh, unseen, mayBeMoved), ...moved, ...regroupedFrom(fresh, lacking)])
+  const reshaped = [...regroupedFrom(fresh, lacking), ...backdatedFrom(fresh, booked)]
+  for (const [line, id] of [...movedFrom(fresh, unseen, mayBeMoved), ...moved, ...reshaped])
     if (!rivals.has(line)) rivals.set(line, id)
 
   const marks = new Map<Line, Mark>([...twins].map(([line, twin]) => [line, { twin, isGuess: guesses.has(line) }]))
   for (const line of fresh) {
-    const doubt = doubts.get(line.day)
+    const doubt = doubtOn(line)
     if (rivals.has(line)) marks.set(line, { doubt: 'maybe_repeat', rivals: rivals.get(line)! })
     else if (doubt) marks.set(line, { doubt })
   }
@@ -169,7 +184,8 @@ export function place(incoming: Incoming, history: History): Placement {
   const reason = head && (needsPages ? 'pages' : fits ? undefined : chain.misfit())
   const gap = reason && gapBefore(incoming, history, fresh, reason === 'older')
   const isNamed = [...twins].some(both => haveSameReference(...both))
-  const continues = head && !reason && chain.isNewest() && incoming.from >= history.day && !isNamed
+  const continues =
+    head && !reason && chain.isNewest() && laterOf(incoming.from, chain.own[0]!.day) >= history.day && !isNamed
   return {
     marks,
     details: new Map([...details].filter(([, [line]]) => twins.has(line!))),
