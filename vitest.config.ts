@@ -11,6 +11,9 @@ const rules = ['{proto,consensus,node/ledger}/**/*.test.ts']
 /** `npm run test:slow` runs these and the timed ones; `npm test` runs all others. */
 const slow = ['{node,cli,testnet}/**/*.slow.test.ts']
 
+/** The slow tests whose programs import `mupib`, and so need dist/. The others start sooner without that build. */
+const packaged = ['testnet/manual/examples.slow.test.ts', 'cli/fetch/tutorial.slow.test.ts']
+
 /**
  * Without timings from an earlier run, vitest starts the largest files first. Simulations are small files that run
  * for minutes, and one that starts last leaves a core idle.
@@ -66,7 +69,11 @@ export default defineConfig({
       },
       {
         extends: true,
-        test: { name: 'slow', include: slow, exclude: timed, globalSetup: ['cli/build.js', 'testnet/package/pack.js'] },
+        test: { name: 'slow', include: slow, exclude: [...timed, ...packaged], globalSetup: 'cli/build.js' },
+      },
+      {
+        extends: true,
+        test: { name: 'packaged', include: packaged, globalSetup: ['cli/build.js', 'testnet/package/pack.js'] },
       },
       {
         extends: true,
