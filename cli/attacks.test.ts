@@ -139,8 +139,8 @@ async function trustOf(by: Shopper, auditor = 'auditor'): Promise<{ gamma: numbe
 }
 
 async function kindsFound(auditor: string, payload: string): Promise<string[]> {
-  const bank = await identify(world.net, 'bank', 'bank', keyOf('bank'))
-  const found = await ask<{ kind: string; payload?: string }[]>(bank, auditor, '/findings')
+  const operator = identityOf(auditors.get(auditor)!.home)
+  const found = await ask<{ kind: string; payload?: string }[]>(operator, auditor, '/findings')
   return found.filter(finding => JSON.stringify(finding).includes(payload)).map(({ kind }) => kind)
 }
 

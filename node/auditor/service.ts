@@ -13,11 +13,13 @@ import { answerEach, workOfEach } from '../common/http/batcher.ts'
 import { addOpenApiRoute } from '../common/http/openapi.ts'
 import { addOperationRoutes } from '../common/http/operation.ts'
 import { paymentFields } from '../common/http/payment-schemas.ts'
-import { flag, hex, list, object, report, route, wait } from '../common/http/schemas.ts'
+import { flag, hex, list, object, report, route, text, wait } from '../common/http/schemas.ts'
 import { bodyLimits, callerOf, createServer, type ServerOptions } from '../common/http/server.ts'
 import { addMemberRoutes } from '../common/party/members/member-routes.ts'
 import type { Auditor } from './auditor.ts'
 import { addTokenStateRoute } from './authorization/token-state.ts'
+import { presentedMaterial } from './evidence/findings.ts'
+import { checkGrounds, type Grounds } from './evidence/grounds.ts'
 import { answerJson, presentedOf } from './json.ts'
 import { auditorOperations } from './operations.ts'
 import { verdictFinder } from './reports/payments.ts'
@@ -30,12 +32,6 @@ interface ByDigest {
   Params: { digest: string }
   Querystring: { wait?: string }
 }
-
-/**
- * What a listing of evidence costs of its caller's rate limit, which then allows a few a second. The route is not
- * marked as a scan, because it waits for other auditors.
- */
-const findingsWork = 1_000
 
 /** Creates the routes of an auditor. */
 export function createAuditorServer(auditor: Auditor, options: ServerOptions): FastifyInstance {
@@ -162,14 +158,25 @@ function addDisputeRoutes(server: FastifyInstance, auditor: Auditor): void {
       return trustJson(auditor, user)
     },
   )
-  // Users and vendors may not list evidence, because it contains whole payments of other people.
-  server.get(
-    '/findings',
+  server.post<ByDigest & { Body: Grounds }>(
+    '/payloads/:digest',
     {
-      config: { access: ['self', 'auditor', 'bank', 'authority'], work: () => findingsWork },
-      schema: route('the evidence that it has against others', list(report)),
+      config: { access: ['auditor'] },
+      schema: route('a payment, for an auditor that has it too, or proves that its tokens were spent again', report, {
+        ...ofPayment,
+        body: { anyOf: [object({ payment: report }), object({ proof: text })] },
+      }),
+      bodyLimit: bodyLimits.batch,
     },
-    () => auditor.accusations.all(),
+    async request => {
+      const { digest } = request.params
+      checkGrounds(auditor.home, digest, callerOf(request).name, request.body)
+      return presentedMaterial(auditor.intake.payload(digest, auditor.home.certificate))
+    },
+  )
+  // Only the operator may list evidence, because a piece against a vendor or a bank contains an honest user's payment.
+  server.get('/findings', { schema: route('the evidence that it has against others', list(report)) }, () =>
+    auditor.accusations.all(),
   )
 }
 

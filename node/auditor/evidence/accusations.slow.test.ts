@@ -301,15 +301,14 @@ describe('an auditor', () => {
     expect(found).toEqual(['double_selling kiosk', `double_spending ${user.name} charged`])
   })
 
-  it('shows it to auditors, banks and the authority only', async () => {
+  it('shows it to its operator only', async () => {
     const checks = new CertificateChecks(auditor.home.roots)
     const peer = { base: bases.get(auditor)!, name: 'auditor', role: 'auditor' } as const
     const ask = (identity: Identity) => signedCall<unknown[]>({ identity, checks }, peer, 'GET', '/findings')
     const bank = await identify(world.net, 'bank', 'bank', keyOf('bank'))
-    for (const identity of [identityOf(auditor.home), identityOf(second.home), bank])
-      expect((await ask(identity)).length).toBeGreaterThan(3)
+    expect((await ask(identityOf(auditor.home))).length).toBeGreaterThan(3)
     const { key, certificate } = await newUser(0)
-    for (const identity of [kiosk, { ...kiosk, key, certificate }])
+    for (const identity of [identityOf(second.home), bank, kiosk, { ...kiosk, key, certificate }])
       await expect(ask(identity)).rejects.toMatchObject({ code: 'wrong_role' })
   })
 })
