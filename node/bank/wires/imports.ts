@@ -88,14 +88,15 @@ function resumedBy(store: WireStore, { pages, from, to }: Incoming): Position['o
 }
 
 /** Places a statement, and stores that its import has begun. Throws `conflict` if it does not fit. */
-async function begin(draft: WireDraft, asked: ImportOrder, incoming: Incoming): Promise<Placed> {
+async function begin(draft: WireDraft, asked: ImportOrder, given: Incoming): Promise<Placed> {
   const { context, store } = draft
   const { open, version = 0, decisions, first, last } = draft.position
+  const history = await historyOf(context, given)
+  const { incoming } = history
   const pages = incoming.pages.filter(({ isBooked }) => !isBooked)
   const resumed = resumedBy(store, incoming)
   // A report that has begun to be booked as a statement, as 0.4.0 booked them all, has to finish as one.
   const order = resumed ? { ...asked, isEarly: store.statement(resumed.name)!.isEarly } : asked
-  const history = await historyOf(context, incoming)
   const placement = order.isEarly ? { marks: placeEarly(store, incoming, history) } : place(incoming, history)
   const { misfit, skips, ending, marks, details }: Placement = placement
   if (!resumed) {
@@ -181,7 +182,14 @@ function revive(draft: WireDraft, { id: rivals, alias, wire, amount, customer }:
   const texts = { date, name, iban, reference, text, note, endToEndId, batchId, bankReference, isReturn, isSum, isFee }
   const place = { id, number, position: id.split('-')[1]!, amount: wire.amount }
   draft.update({ wires: number, balance: String(BigInt(draft.position.balance) + amount) })
-  bookWire(draft, { ...texts, ...place, paymentReference: customer, doubt: 'maybe_repeat', rivals })
+  bookWire(draft, {
+    ...texts,
+    ...place,
+    countsOn: wire.countsOn,
+    paymentReference: customer,
+    doubt: 'maybe_repeat',
+    rivals,
+  })
 }
 
 const isOpenReversal = ({ reason, isReturn, amount }: StoredWire): boolean =>
