@@ -1,7 +1,7 @@
 // An unmodified LLM server behind the proxy. A token costs 1 micro on the way in, and 1,000 on the way out.
 import { once } from 'node:events'
 import { request as send } from 'node:http'
-import { brotliCompressSync, deflateSync, gzipSync } from 'node:zlib'
+import { brotliCompressSync, deflateSync, gzipSync, zstdCompressSync } from 'node:zlib'
 import OpenAI from 'openai'
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest'
 import { atMost } from '../../common/runtime/timers.ts'
@@ -21,7 +21,13 @@ const sell = (...settings) => sellLlm(world, ...settings)
 
 it('charges the tokens of each API, streamed or not, and compressed or not', async () => {
   const { bar, llm, post, costs } = await sell()
-  const encodings = { identity: Buffer.from, gzip: gzipSync, deflate: deflateSync, br: brotliCompressSync }
+  const encodings = {
+    identity: Buffer.from,
+    gzip: gzipSync,
+    deflate: deflateSync,
+    br: brotliCompressSync,
+    zstd: zstdCompressSync,
+  }
   for (const { path, tokens, whole, events } of Object.values(answers))
     for (const [head, body] of [[json, JSON.stringify(whole)], ...(events ? [[sse, eventsOf(events)]] : [])])
       for (const [name, encode] of Object.entries(encodings)) {
@@ -44,6 +50,12 @@ it('asks for the usage of a streamed chat whatever the buyer says, and withholds
     [chat.path, '{"seed":9007199254740993, "stream":true}\n', `{"seed":9007199254740993, "stream":true,${asked}}`],
     ['/v1/Chat/%63ompletions/', '{"stream":true,"stream_options":{"include_usage":false}}', `{"stream":true,${asked}}`],
     [chat.path, '{"stream":true,"stream_options":null}', `{"stream":true,${asked}}`],
+    [
+      chat.path,
+      '{"seed":9007199254740993,"top_p":1.0,"stream":true,"stream_options":{"id":9007199254740993}}',
+      '{"seed":9007199254740993,"top_p":1.0,"stream":true,"stream_options":{"id":9007199254740993,"include_usage":true}}',
+    ],
+    [chat.path, '{"stream":true,"stream_options":7}', `{"stream":true,${asked}}`],
     [chat.path, `{"stream":true, ${asked}}`],
     [chat.path, '{"stream":false}'],
     [chat.path, '{"stream":true,"stream_options":"abc"}', `{"stream":true,${asked}}`],

@@ -1,0 +1,3 @@
+/** Parses JSON that is only to be written again. Each number keeps its digits, which a double would round. */
+export const parseExactly = (json: string): unknown =>
+  JSON.parse(json, (_key, value, { source }) => (typeof value === 'number' ? JSON.rawJSON(source!) : value))
