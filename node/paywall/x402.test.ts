@@ -67,6 +67,7 @@ function theirMiddleware({ paymentMiddleware, x402ResourceServer }, of = till) {
     '/fails': { accepts },
     '/text': { accepts },
     '/wordy': { accepts },
+    '/raw': { accepts },
     '/slow': { accepts: { ...accepts, maxTimeoutSeconds: 500 } },
     '/either': { accepts: [upfront, accepts] },
     '/first': { accepts: upfront },
@@ -74,11 +75,18 @@ function theirMiddleware({ paymentMiddleware, x402ResourceServer }, of = till) {
   return paymentMiddleware(routes, new x402ResourceServer(facilitator(of)).register(of.network, serverScheme(of)))
 }
 
+/** The handler of `/raw` sends these bytes and headers. */
+let raw
+const answerRaw = (type, body, headers = {}) => {
+  raw = { body: Buffer.from(body), headers: { 'content-type': type, ...headers } }
+}
+
 const servers = {
   express: of =>
     express().use(express.json(), theirMiddleware(x402Express, of), ({ path, body }, response) => {
       if (path === '/wordy') response.set('x-own', 'x'.repeat(3_400))
-      if (path === '/text') response.type('text').send(`run ${++runs}`)
+      if (path === '/raw') response.set(raw.headers).send(raw.body)
+      else if (path === '/text') response.type('text').send(`run ${++runs}`)
       else response.status(path === '/fails' ? 500 : 200).json({ ...body, run: ++runs })
     }),
   hono: of =>
@@ -86,6 +94,7 @@ const servers = {
       new Hono().use(theirMiddleware(x402Hono, of)).all('*', async context => {
         const { path, method } = context.req
         if (path === '/wordy') context.header('x-own', 'x'.repeat(3_400))
+        if (path === '/raw') return context.body(raw.body, 200, raw.headers)
         if (path === '/text') return context.text(`run ${++runs}`)
         const body = method === 'POST' ? await context.req.json() : {}
         return context.json({ ...body, run: ++runs }, path === '/fails' ? 500 : 200)
@@ -118,6 +127,39 @@ describe.each(['express', 'hono'])('@x402/%s with our facilitator and scheme', k
   it.each(['/text', '/first'])('says that it cannot repeat %s', async path => {
     const { send } = await shop.prepare(url + path)
     expect([summaryOf(await send()), summaryOf(await send()), runs]).toEqual(['200 paid', '402 response_gone', 1])
+  })
+
+  it.each([
+    ['application/json', '{"order":1346889436626259969,"price":19.90}'],
+    ['application/ld+json', '1346889436626259969'],
+    ['text/html', '<p>Café</p>'],
+  ])('repeats %s as it was: %s', async (type, body) => {
+    answerRaw(type, body)
+    const { send } = await shop.prepare(`${url}/raw`)
+    expect([await (await send()).text(), await (await send()).text()]).toEqual([body, body])
+  })
+
+  it.each([
+    ['application/x-ndjson', '{"a":1}\n'],
+    ['application/json', '{"a":1}\n{"a":2}\n'],
+    ['application/json', 'null'],
+    ['text/html', [0x43, 0x61, 0x66, 0xe9]],
+  ])('says that it cannot repeat %s, which it would change: %j', async (type, body) => {
+    answerRaw(type, body)
+    const { send } = await shop.prepare(`${url}/raw`)
+    expect([summaryOf(await send()), summaryOf(await send())]).toEqual(['200 paid', '402 response_gone'])
+  })
+
+  it.each([
+    ['0', '402 not_charged amount_overridden'],
+    ['50%', '402 not_charged amount_overridden'],
+    ['100%', '200 paid'],
+  ])('never charges more than a handler that overrides the amount with %s', async (amount, summary) => {
+    answerRaw('application/json', '{}', { 'settlement-overrides': JSON.stringify({ amount }) })
+    const { send } = await shop.prepare(`${url}/raw`)
+    const [first, repeat] = [await send(), await send()]
+    expect([summaryOf(first), summaryOf(repeat)]).toEqual([summary, summary])
+    expect(shop.auditor.presented.has(paymentOf(first).transaction)).toBe(first.ok)
   })
 
   it('runs a payment once on a route that offers both flows', async () => {
