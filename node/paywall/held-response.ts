@@ -4,7 +4,7 @@ import type { EventEmitter } from 'node:events'
 import type { OutgoingHttpHeaders, ServerResponse } from 'node:http'
 import type { StoredResponse } from './call-store.ts'
 import type { Produced } from './calls.ts'
-import { finishHeaders, hopHeaders, setHeaders } from './sending.ts'
+import { finishHeaders, hasBody, hopHeaders, setHeaders } from './sending.ts'
 
 /** A response without a length is a stream if it has not ended so long after its status line, in milliseconds. */
 const streamAfterMs = 250
@@ -219,11 +219,12 @@ export class HeldResponse {
     if (this.#status === undefined) return
     finishHeaders(response, this.#status, this.#hasEnded ? body.length : undefined)
     this.#real.writeHead(this.#status)
-    if (this.#hasEnded) return void this.#real.end(body)
+    const sendsBody = hasBody(response, this.#status)
+    if (this.#hasEnded) return void this.#real.end(sendsBody ? body : undefined)
     // An empty write sends the head at once, whereas Node holds a chunk until the next tick. If `flushHeaders` found the
     // head unsent, it would encode its bytes beyond ASCII a second time.
-    this.#real.write(Buffer.alloc(0))
-    const hasRoom = this.#real.write(body)
+    if (sendsBody) this.#real.write(Buffer.alloc(0))
+    const hasRoom = !sendsBody || this.#real.write(body)
     this.#real.flushHeaders()
     // `compression` adds this method, which did nothing if the handler called it for the events that were held.
     response.flush?.()
@@ -247,7 +248,7 @@ export class HeldResponse {
     finishHeaders(response, status, body.length)
     response.statusMessage = ''
     this.#real.writeHead(status)
-    this.#real.end(body)
+    this.#real.end(hasBody(response, status) ? body : undefined)
     this.#mode = 'dropping'
     // These throw once headers are sent, which would crash an application whose handler was merely late.
     for (const name of ['setHeader', 'setHeaders', 'appendHeader', 'removeHeader'])

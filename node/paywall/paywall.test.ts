@@ -14,7 +14,7 @@ import type { Till } from './types.ts'
 let shop: Shop
 let till: Till
 beforeAll(async () => {
-  shop = await Shop.start(400)
+  shop = await Shop.start(450)
   till = (await shop.till('kiosk')).till
 })
 afterAll(() => shop.world.close())
@@ -191,6 +191,32 @@ describe('a paywall', () => {
     const url = await serve({ '/*': 1 }, (request, response) => response.writeHead(request.url.slice(1)).end())
     expect(summaryOf(await shop.pay(`${url}/200`, { method: 'HEAD' }))).toBe('200 paid')
     for (const status of [304, 206]) expect(summaryOf(await shop.pay(`${url}/${status}`))).toBe(`${status} paid`)
+  })
+
+  it('writes no body where none belongs, for which a strict server would throw', async () => {
+    const wall = paywall(till, { '/*': 1 }, { cors: '*' })
+    const handler = ({ url }, response) => {
+      if (url === '/throws') throw new Error('sorry')
+      if (url !== '/stream') return response.writeHead(url.slice(1)).end()
+      response.writeHead(200, { 'content-type': 'text/event-stream' }).flushHeaders()
+      till.once('sale', () => setTimeout(() => response.end(), 50))
+    }
+    const strict = createServer({ rejectNonStandardBodyWrites: true }, (request, response) =>
+      wall(request, response, () => handler(request, response)),
+    )
+    const url = await shop.listen(strict)
+    for (const [method, path, summary] of [
+      ['POST', '/204', '204 paid'],
+      ['GET', '/304', '304 paid'],
+      ['HEAD', '/200', '200 paid'],
+      ['HEAD', '/stream', '200 paid'],
+      ['HEAD', '/throws', '500 not_charged handler_failed'],
+    ])
+      expect(summaryOf(await shop.pay(url + path, { method })), path).toBe(summary)
+    const { send } = await shop.prepare(`${url}/204`)
+    expect([summaryOf(await send()), summaryOf(await send())]).toEqual(['204 paid', '204 paid'])
+    const headers = { origin: 'https://app.example', 'access-control-request-method': 'PUT' }
+    expect((await fetch(url, { method: 'OPTIONS', headers })).status).toBe(204)
   })
 
   it('leaves an empty chunked body its end', async () => {

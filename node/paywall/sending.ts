@@ -28,15 +28,19 @@ export function setHeaders(response: ServerResponse, headers: OutgoingHttpHeader
   for (const [name, value] of Object.entries(headers)) if (value !== undefined) response.setHeader(name, value)
 }
 
+/** A server with `rejectNonStandardBodyWrites` throws if any other response is given a body, even an empty one. */
+export const hasBody = ({ req }: ServerResponse, status: number): boolean =>
+  req.method !== 'HEAD' && status !== 204 && status !== 304
+
 /**
  * Completes the headers of a response that is meant for one client, and has this length if it is whole. Call `writeHead`
  * next: Node would garble a `Content-Disposition` beyond ASCII, or throw, if it knew the length by then.
  */
 export function finishHeaders(response: ServerResponse, status: number, wholeBytes?: number): void {
   for (const name of response.getHeaderNames()) if (gatewayCaching.test(name)) response.removeHeader(name)
-  const hasBody = response.req.method !== 'HEAD' && status !== 204 && status !== 304
   const isChunked = response.hasHeader('transfer-encoding') || response.hasHeader('trailer')
-  const length = response.getHeader('content-length') ?? (hasBody && !isChunked ? wholeBytes : undefined)
+  const length =
+    response.getHeader('content-length') ?? (hasBody(response, status) && !isChunked ? wholeBytes : undefined)
   if (length === undefined) return
   response.removeHeader('content-length')
   response.setHeader('Content-Length', length)
@@ -46,10 +50,10 @@ export function finishHeaders(response: ServerResponse, status: number, wholeByt
  * Ends a response whose head states its length, once the rest of its request is read and dropped. If the connection closed
  * under a client that is still uploading, that client would see a reset in place of the response.
  */
-export function endAfterUpload(response: ServerResponse, body: Uint8Array = Buffer.alloc(0)): void {
+export function endAfterUpload(response: ServerResponse, body?: Uint8Array): void {
   const { req: request } = response
   if (request.complete !== false) return void response.end(body)
-  response.write(body)
+  if (body) response.write(body)
   const uploaded = finished(request.unpipe().resume(), { writable: false }).catch(() => {})
   void atMost(lingerMs, uploaded).then(() => response.end())
 }
@@ -60,5 +64,5 @@ export function sendAnswer(response: ServerResponse, { status, headers, body }: 
   setHeaders(response, headers)
   finishHeaders(response, status, body.length)
   response.writeHead(status)
-  endAfterUpload(response, body)
+  endAfterUpload(response, hasBody(response, status) ? body : undefined)
 }

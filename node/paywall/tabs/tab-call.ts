@@ -24,6 +24,7 @@ import type { Produced } from '../calls.ts'
 import type { HeldResponse } from '../held-response.ts'
 import { keyOf } from '../keys.ts'
 import type { Seller } from '../seller.ts'
+import { hasBody } from '../sending.ts'
 import type { CallInfo } from '../types.ts'
 import { Charges, chargesKey, refuseCharge } from './charges.ts'
 import { Gate } from './gate.ts'
@@ -154,10 +155,9 @@ export class TabCall implements CallListener {
 
   /** Sends the handler's response. Its header has the final charge, unless that depends on the rest of a stream. */
   #release(call: AdmittedCall, held: HeldResponse, { status, response: whole }: Produced): StoredResponse | undefined {
-    const { request, response } = this.#exchange
+    const { response } = this.#exchange
     const price = this.#price
-    const hasBody = request.method !== 'HEAD' && status !== 204 && status !== 304
-    const isCounted = status < 400 && isMetered(price) && hasBody
+    const isCounted = status < 400 && isMetered(price) && hasBody(response, status)
     if (isCounted && (response.getHeader('content-encoding') ?? 'identity') !== 'identity') {
       this.#seller.warn(`${this.#demand.item}: a response with a price ${price.kind} must not be compressed`)
       return this.#fail(500, 'bad_config', 'the seller has failed; its log says why')
