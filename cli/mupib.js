@@ -1,20 +1,25 @@
 #!/usr/bin/env node
 // The bin: runs the built program, or the sources where they changed since.
 import { writeSync } from 'node:fs'
-import { setDefaultAutoSelectFamilyAttemptTimeout } from 'node:net'
+import * as net from 'node:net'
 import { freshBuild } from './built.js'
+import { oldNodeError } from './supported.js'
 
-// Windows cannot sync a folder, so no store would be safe. This comes before any library, which may not load there.
-if (process.platform === 'win32') {
-  const error = { code: 'usage', message: 'mupib does not run on Windows itself', hint: 'install and run it in WSL 2' }
+/** Ends the program before it loads any library, which may not load here. */
+function refuse(error) {
   const text = `mupib: ${error.message} [${error.code}] (${error.hint})`
   writeSync(2, `${process.stdout.isTTY ? text : JSON.stringify({ error })}\n`)
   process.exit(2)
 }
 
+// Windows cannot sync a folder, so no store would be safe.
+if (process.platform === 'win32')
+  refuse({ code: 'usage', message: 'mupib does not run on Windows itself', hint: 'install and run it in WSL 2' })
+if (oldNodeError) refuse(oldNodeError)
+
 // Node gives up on each address of a host but the last after 500 ms, so a machine without IPv6 would never reach a
 // distant host that has addresses of both families.
-setDefaultAutoSelectFamilyAttemptTimeout(2_500)
+net.setDefaultAutoSelectFamilyAttemptTimeout(2_500)
 
 const built = freshBuild('cli/main.ts')
 if (built && process.env.MUPIB_DEBUG) process.setSourceMapsEnabled(true)

@@ -19,6 +19,19 @@ it('tells a user of Windows to use WSL 2', () => {
   expect(JSON.parse(stderr).error).toMatchObject({ code: 'usage', hint: expect.stringContaining('WSL 2') })
 })
 
+it.for([
+  ['24.19.0', 2],
+  ['26.9.0', 2],
+  ['26.13.5', 2],
+  ['26.14.0', 0],
+  ['26.100.0', 0],
+  ['27.0.0', 0],
+])('on Node %s, exits with %i', ([version, expected]) => {
+  const { status, stderr } = runAfter(`Object.defineProperty(process.versions, 'node', { value: '${version}' })`)
+  expect(status).toBe(expected)
+  expect(stderr.includes(`mupib needs Node 26.14.0 or later, and this is ${version}`)).toBe(expected === 2)
+})
+
 it('waits seconds for each address of a host', () => {
   const { stderr } = runAfter(`
     import net from 'node:net'
