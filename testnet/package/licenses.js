@@ -30,10 +30,9 @@ function entryOf(folder) {
   return [heading, origin, ...inReadme, ...notices, `The terms of ${chosen} stand at the end of this file.`]
 }
 
-/** Returns a list of the packages that these files belong to, and then their licenses. */
-export function licensesOf(files) {
-  const folders = files.flatMap(file => /.*node_modules\/(@[^/]+\/)?[^/]+/.exec(file)?.[0] ?? [])
-  const entries = [...new Set(folders)].sort().map(entryOf)
+/** Returns a list of the packages in these folders, and then their licenses. */
+export function licensesOf(folders) {
+  const entries = folders.map(entryOf)
   const list = [...new Set(entries.map(([heading]) => heading.replace('##', '-')))].sort().join('\n')
   const terms = Object.entries(standardTerms).flatMap(([id, text]) => [`# The terms of ${id}`, text()])
   return `${['# Bundled libraries', list, ...entries.flat(), ...terms].join('\n\n')}\n`

@@ -50,21 +50,24 @@ afterAll(async () => {
   await scratch.remove()
 })
 
-const npmInstall = (project, ...args) =>
-  run(project, 'npm', 'install', '--prefer-offline', '--no-audit', '--no-fund', ...args)
+/** Node 26 brings npm 11. npm 12 refuses git dependencies and install scripts unless they are allowed. */
+const npm12 = ['npx', '--yes', '--prefer-offline', 'npm@12.2.3']
+
+const npmInstall = (project, args, npm = ['npm']) =>
+  run(project, ...npm, 'install', '--prefer-offline', '--no-audit', '--no-fund', ...args)
 
 /** Installs mupib alone, checks what came with it, and returns the project's folder. */
-async function install(name, source) {
+async function install(name, args, npm) {
   const project = path.join(scratch.folder, name)
   fs.mkdirSync(project)
   fs.writeFileSync(path.join(project, 'package.json'), '{"type": "module", "private": true}')
-  await npmInstall(project, source)
+  await npmInstall(project, args, npm)
   const query = async selector => JSON.parse(await run(project, 'npm', 'query', selector)).map(({ pkgid }) => pkgid)
   const installed = await query(':root *')
   expect(installed).toContainEqual(expect.stringMatching(/^level@/))
   expect(installed.length).toBeLessThanOrEqual(60)
   // npm warns of each package that asks for a later Node than the user has.
-  const oldestNode = ':semver(26.0.0, :attr(engines, [node]), satisfies)'
+  const oldestNode = ':semver(26.14.0, :attr(engines, [node]), satisfies)'
   expect(await query(`:root :attr(engines, [node]):not(${oldestNode})`)).toEqual([])
   return project
 }
@@ -203,7 +206,7 @@ describe('from npm pack', { timeout }, () => {
     await run(repository, 'cp', '-a', path.join(root, 'node_modules'), '.')
     const flags = ['--json', '--ignore-scripts=false', '--foreground-scripts=false']
     ;[packed] = JSON.parse(await run(repository, 'npm', 'pack', ...flags))
-    project = await install('from-tarball', path.join(repository, packed.filename))
+    project = await install('from-tarball', [path.join(repository, packed.filename)])
     installed = path.join(project, 'node_modules/mupib')
     inPackage = mupibOf(installed, project)
     inCheckout = mupibOf(root, project)
@@ -243,6 +246,22 @@ describe('from npm pack', { timeout }, () => {
     for (const library of ['libp2p', '@chainsafe/libp2p-gossipsub', '@noble/curves', '@noble/hashes', 'protobufjs'])
       expect(bundled).toContain(`node_modules/${library}`)
     expectNotices(licenses)
+    const { components } = JSON.parse(fs.readFileSync(path.join(dist, 'sbom.cdx.json'), 'utf8'))
+    expect(components.map(({ purl }) => decodeURIComponent(purl)).sort()).toEqual(
+      listed.map(library => `pkg:npm/${library}`).sort(),
+    )
+  })
+
+  test.for(['mupib', 'mupib/x402', 'mupib/experiments'])('%s refuses an old Node', async entry => {
+    const program = `Object.defineProperty(process.versions, 'node', { value: '26.13.0' })
+      import('${entry}').catch(error => console.log(error.code, error.message))`
+    expect(await run(project, process.execPath, '--eval', program)).toContain('usage mupib needs Node 26.14.0')
+  })
+
+  test('npm 12 installs it too', async () => {
+    const other = await install('from-tarball-12', [path.join(repository, packed.filename)], npm12)
+    fs.writeFileSync(path.join(other, 'app.ts'), application)
+    expect(JSON.parse(await run(other, process.execPath, 'app.ts'))).toMatchObject({ body: 'paid for' })
   })
 
   test('a seed has the same trace as in a checkout, and each replays the run of the other', async () => {
@@ -313,14 +332,16 @@ describe('from npm pack', { timeout }, () => {
 
   test('it works, also from CommonJS and with experiments of your own', async () => {
     await expectToWork(project)
-    await npmInstall(project, ...commonJsTools)
+    await npmInstall(project, commonJsTools)
     await expectToWorkFromCommonJs(project)
     await expectOwnExperiment(project)
   })
 })
 
-test('from a git URL, it builds itself and works', { timeout }, async () => {
-  await expectToWork(await install('from-git', `git+file://${repository}`))
+test("from a git URL, with the manual's command and npm 12, it builds itself and works", { timeout }, async () => {
+  const page = fs.readFileSync(path.join(root, 'docs/getting-started/paid-api.md'), 'utf8')
+  const words = /`npm install ([^`]*git\+file:[^`]*)`/.exec(page)[1].replace('/PATH/TO/mupib', repository)
+  await expectToWork(await install('from-git', words.split(' '), npm12))
 })
 
 test('a checkout without development dependencies builds itself and works', { timeout }, async () => {
