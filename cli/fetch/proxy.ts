@@ -17,6 +17,7 @@ import { currencyOf } from '../../node/common/party/currency.ts'
 import { isOutcomeUnknown, toMupibError } from '../../node/common/runtime/errors.ts'
 import { readBytes, statOf, writeOnce } from '../../node/common/runtime/files.ts'
 import { aborted, interruptible } from '../../node/common/runtime/interrupt.ts'
+import { logStderr } from '../../node/common/runtime/log-output.ts'
 import { errorAnswer } from '../../node/paywall/answers.ts'
 import { upstreamOf } from '../../node/paywall/proxy.ts'
 import { endToEnd, folderOf } from '../../node/paywall/proxy-headers.ts'
@@ -172,6 +173,7 @@ async function closeTabs(output: Output, wallet: WalletCore, { origin }: URL): P
 /** Runs until Ctrl-C. Throws why it could not start, or why a tab stays open. */
 export async function serveProxy(output: Output, address: string, flags: ProxyFlags): Promise<void> {
   const seller = upstreamOf(address)
+  logStderr()
   const run = async (wallet: WalletCore): Promise<void> => {
     await wallet.learnCurrency()
     const [limits, secret] = [limitsOf(wallet, flags), secretIn(flags.secretFile)]

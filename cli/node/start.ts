@@ -1,6 +1,7 @@
 // `node start`: runs a validator as a separate process.
 import { setFlagsFromString } from 'node:v8'
 import { outliveHangUp, readTls } from '../../node/common/http/tls.ts'
+import { logStderr } from '../../node/common/runtime/log-output.ts'
 import { readGenesis } from '../../node/common/runtime/network-files.ts'
 import { removeRunFile, writeRunFile } from '../../node/common/runtime/run-file.ts'
 import { shutDown } from '../../node/common/runtime/shut-down.ts'
@@ -36,6 +37,7 @@ export async function startNode(
   progress: (line: string) => void,
   injectedFor?: InjectedMachineFor,
 ): Promise<void> {
+  logStderr()
   const { runFile, genesis, http } = readValidatorConfig(configFile)
   outliveHangUp(http.tls)
   // read first, so that errors in them appear before the network's libraries are loaded

@@ -1,8 +1,8 @@
 // Text from other parties is shown, but never interpreted by the reader's terminal.
-import pino from 'pino'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { errorIn } from '../../node/common/http/client.ts'
 import { errorText } from '../../node/common/runtime/errors.ts'
+import * as logs from '../../node/common/runtime/log-output.ts'
 import { createLog } from '../../node/validator/monitoring/events.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { pairs, table } from './output.ts'
@@ -25,7 +25,7 @@ it('does so in JSON, too, which means the same afterwards', () => {
   const write = (line: unknown): boolean => lines.push(String(line)) > 0
   onTestFinished(() => void vi.restoreAllMocks())
   vi.spyOn(process.stdout, 'write').mockImplementation(write)
-  vi.spyOn(pino, 'destination').mockReturnValue({ write } as never)
+  vi.spyOn(logs, 'logOutput').mockReturnValue({ write })
   const output = outputOf(new Command().setOptionValue('json', true))
   output.result({ message }, String)
   output.item({ message }, String)

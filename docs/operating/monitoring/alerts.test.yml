@@ -164,6 +164,20 @@ tests:
 
   - interval: 1m
     input_series:
+      - { series: 'mupib_log_lines_dropped_total{job="mupib", instance="bad"}', values: 0+5x60 }
+      - { series: 'mupib_log_lines_dropped_total{job="mupib", instance="good"}', values: 7x60 }
+    alert_rule_test:
+      - { alertname: MupibLogHasGaps, eval_time: 0m, exp_alerts: [] }
+      - alertname: MupibLogHasGaps
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: mupib, instance: bad }
+            exp_annotations:
+              summary: bad drops lines of its log.
+              runbook_url: docs/operating/monitoring.md#the-log-has-a-gap
+
+  - interval: 1m
+    input_series:
       - { series: 'mupib_disk_free_bytes{job="mupib", instance="bad"}', values: 14x60 }
       - { series: 'mupib_store_bytes{job="mupib", instance="bad"}', values: 10x60 }
       - { series: 'mupib_height{job="mupib", instance="bad"}', values: 0+1x60 }

@@ -88,6 +88,13 @@ groups:
           summary: Less than a tenth of the disk of {{ $labels.instance }} is free.
           runbook_url: docs/operating/disks.md#a-disk-fills-up
 
+      - alert: MupibLogHasGaps
+        expr: increase(mupib_log_lines_dropped_total[15m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} drops lines of its log."
+          runbook_url: docs/operating/monitoring.md#the-log-has-a-gap
+
       - alert: MupibNoRoomToPrune
         expr: (mupib_disk_free_bytes < 1.5 * mupib_store_bytes) and on (job, instance) mupib_height
         for: 15m

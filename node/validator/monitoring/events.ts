@@ -4,6 +4,7 @@ import pino from 'pino'
 import type { Effect } from '../../../consensus/types.ts'
 import { printableJson } from '../../../proto/json.ts'
 import { isoTime } from '../../../proto/time.ts'
+import { logOutput } from '../../common/runtime/log-output.ts'
 import type { LogLevel } from '../config.ts'
 import type { Commit } from '../replica/executor.ts'
 import type { Roster } from '../roster.ts'
@@ -19,15 +20,12 @@ export interface LogEvent {
   readonly event: NodeEvent
 }
 
-/**
- * Creates a log that writes JSON lines to stdout without buffering, because the last lines before a crash matter
- * most.
- */
+/** Creates a log that writes JSON lines to stdout, or drops them if that would make the process wait. */
 export function createLog(level: LogLevel, name: string): Log {
   const options = { level, base: { node: name }, timestamp: pino.stdTimeFunctions.isoTime }
   // A till logs the price of each sale. Without this, pino would throw and catch an error for each such bigint.
   const serializers = { price: (value: unknown) => (typeof value === 'bigint' ? JSON.rawJSON(String(value)) : value) }
-  return pino({ ...options, serializers, hooks: { streamWrite: printableJson } }, pino.destination({ sync: true }))
+  return pino({ ...options, serializers, hooks: { streamWrite: printableJson } }, logOutput(process.stdout, name))
 }
 
 /** Sends events to the log and to subscribers of /events. */
@@ -101,7 +99,11 @@ export function eventOf(effect: Effect, nameOf: (validator: number) => string): 
   if (effect.type === 'evidence') {
     const { validator, type } = effect.evidence
     const event = { type: 'equivocation', validator: nameOf(validator), evidence: type }
-    return logEvent('warn', 'a validator signed two things of which it may sign one', event)
+    return logEvent(
+      'warn',
+      'a validator signed two things of which it may sign one: it lies, or two nodes run with its key',
+      event,
+    )
   }
   if (effect.type !== 'report') return undefined
   const { event } = effect
@@ -142,7 +144,7 @@ export function eventOf(effect: Effect, nameOf: (validator: number) => string): 
     case 'suspended':
       return logEvent(
         'error',
-        'others hold votes of this key that the store lacks: it was wiped or is an old copy; follows without voting until `mupib node rejoin --config FILE`',
+        'others hold votes of this key that the store lacks: another node runs with this key, or the store was wiped or is an old copy; follows without voting until `mupib node rejoin --config FILE`, which is safe only if no other node has the key',
         { type: 'suspended', view: event.view },
       )
     case 'outcomeDiffers': {
