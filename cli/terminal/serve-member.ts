@@ -3,6 +3,7 @@
 import type { Registry } from '@prometheus-io/client'
 import { addTimeRoute } from '../../node/common/http/time-route.ts'
 import type { LedgerClient } from '../../node/common/ledger-client/types.ts'
+import { readAddresses } from '../../node/common/p2p/address-book.ts'
 import { FailStop } from '../../node/common/party/fail-stop.ts'
 import { untilDismissed } from '../../node/common/party/members/dismissal.ts'
 import { answerOnlyAsOwner, measureOwnership, stateWithoutLease } from '../../node/common/party/ownership-routes.ts'
@@ -57,6 +58,8 @@ export async function serveMember(
   open: Open,
 ): Promise<void> {
   checkOptions(home, options)
+  // A standby would otherwise find a mistake in the file only when it has to take over.
+  if (options.standby) readAddresses(home.peersFile)
   let isStandby = options.standby
   let member: OpenMember | undefined
   const renewals: WatchOptions = {

@@ -122,11 +122,11 @@ export async function readLogs(
   const before = actors.flatMap(actor => lastLogLines(actor, count).map(text => ({ process: actor.name, text })))
   inOrder(before).forEach(onLine)
   if (!follow || follow.aborted) return
-  // When one file changes, read all of them, so that their new lines come out in order of time.
+  // Read all files together, so that their new lines come out in order of time.
   const read = (): void => inOrder(readers.flatMap(reader => reader())).forEach(onLine)
-  const watchers = actors.map(actor => fs.watch(actor.folder, read))
+  const reading = setInterval(read, 100)
   await new Promise<void>(resolve => follow.addEventListener('abort', () => resolve(), { once: true }))
-  for (const watcher of watchers) watcher.close()
+  clearInterval(reading)
 }
 
 // Returns the last error in these log lines. A program that refuses to start logs {"error": {"code", "message",

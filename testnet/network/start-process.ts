@@ -44,6 +44,8 @@ const lifeline = new URL('lifeline.js', import.meta.url).href
  */
 const projectPreload =
   /(?<=^|\s)(-r|--require|--import|--(experimental-)?loader)(=|\s+)(?!"?(\/|[a-z]+:))("(\\.|[^"\\])*"|\S+)/g
+/** How often run.json is looked for, in milliseconds. */
+const lookEveryMs = 20
 const ownedNetworks = new Set<string>()
 
 /** Makes the network's processes that this process starts from now on exit when it exits, however it exits. */
@@ -97,8 +99,6 @@ export async function startProcess(
     throw toMupibError(error)
   }
   const logStart = fs.fstatSync(log).size
-  // Start watching before the spawn, so that no write of the process is missed.
-  const watcher = fs.watch(actor.folder)
   const child = spawn(...commandOf(actor, launch), {
     cwd: actor.dir,
     env: { ...process.env, NODE_OPTIONS: process.env.NODE_OPTIONS?.replaceAll(projectPreload, '') },
@@ -110,6 +110,7 @@ export async function startProcess(
   const failure = (reason: string, code: ErrorCode): MupibError =>
     startFailure(actor, reason, code, lastLogLines(actor, 40, logStart))
   let timer: NodeJS.Timeout | undefined
+  let looking: NodeJS.Timeout | undefined
   const stop = signal && following(signal)
   try {
     const run = await new Promise<RunInfo>((resolve, reject) => {
@@ -121,14 +122,12 @@ export async function startProcess(
           reject(toMupibError(error))
         }
       }
-      watcher.on('change', look)
-      watcher.on('error', reject)
+      looking = setInterval(look, lookEveryMs)
       timer = setTimeout(() => reject(failure(`not ready after ${limitMs / 1000} s`, 'timeout')), limitMs)
       stop?.signal.addEventListener('abort', () => reject(stop.signal.reason))
       void ended.then(({ exitCode, signal: cause }) =>
         reject(failure(cause === null ? `it ended with exit code ${exitCode}` : `it was ended by ${cause}`, 'refused')),
       )
-      look()
     })
     noteEnd(actor.dir, `process ${actor.name}`)
     child.unref()
@@ -141,7 +140,7 @@ export async function startProcess(
   } finally {
     clearTimeout(timer)
     stop?.abort()
-    watcher.close()
+    clearInterval(looking)
   }
 }
 

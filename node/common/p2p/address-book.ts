@@ -1,7 +1,7 @@
-// The file with the validators' addresses. It is watched, because addresses may change while a validator or a client
-// runs.
+// The file with the validators' addresses. It is read again when it changes, because a validator may move while
+// others run.
 import * as fs from 'node:fs'
-import * as path from 'node:path'
+import { multiaddr } from '@multiformats/multiaddr'
 import { MupibError } from '../../../proto/errors.ts'
 import { readPeers } from '../runtime/network-files.ts'
 
@@ -22,15 +22,41 @@ export interface AddressBook {
   close(): void
 }
 
-/** Waits this long, in milliseconds, so that the several events of one replacement cause one reading. */
-const settleMs = 20
-/** Pause before reading the file again if the process had run out of file descriptors, in milliseconds. */
-const rereadMs = 1_000
 /**
- * No event of its folder names a file that is replaced behind a link, as a ConfigMap is, or that is mounted by itself.
- * So the file is also looked at this often, in milliseconds.
+ * How often the file is looked at, in milliseconds. A watcher would miss a file that is replaced behind a link, as a
+ * ConfigMap is, and a host may have no inotify watches left.
  */
-const lookEveryMs = 2_000
+const lookEveryMs = 250
+
+/** Files that this process has accepted once. A later mistake in one must not end a takeover or a change of key. */
+const accepted = new Set<string>()
+
+function isDialable(address: string): boolean {
+  try {
+    return /^(tcp|unix|dnsaddr)$/.test(multiaddr(withoutPeerId(address)).getComponents().at(-1)!.name)
+  } catch {
+    return false
+  }
+}
+
+/**
+ * Reads the file. A malformed address is refused with `bad_config` at this process's first reading. Later it is left out,
+ * and `warn` gets that error. Also throws `permission`, `too_many_files`.
+ */
+export function readAddresses(file: string, warn: (error: unknown) => void = () => {}): Map<string, readonly string[]> {
+  const peers = new Map(readPeers(file))
+  for (const [name, addresses] of peers) {
+    for (const address of addresses.filter(address => !isDialable(address))) {
+      const hint = 'an address looks like /dns/HOST/tcp/PORT or /ip4/127.0.0.1/tcp/4001'
+      const error = new MupibError('bad_config', `${file}: ${name} has the malformed address "${address}"`, { hint })
+      if (!accepted.has(file)) throw error
+      warn(error)
+    }
+    peers.set(name, addresses.filter(isDialable))
+  }
+  accepted.add(file)
+  return peers
+}
 
 /** Returns what tells one state of a file from another, behind any links. */
 function stampOf(file: string): string {
@@ -42,18 +68,14 @@ function stampOf(file: string): string {
   }
 }
 
-/**
- * Opens the file and calls `onChange` with each later content that is valid. Throws `bad_config`, `permission`,
- * `too_many_files`.
- */
+/** Opens the file and calls `onChange` with each later content that can be read. Throws like `readAddresses`. */
 export function openAddressBook(
   file: string,
   onChange: (book: AddressBook) => void,
   onError: (error: unknown) => void,
 ): AddressBook {
   let stamp = stampOf(file)
-  let peers = readPeers(file)
-  let timer: NodeJS.Timeout | undefined
+  let peers = readAddresses(file, onError)
   const book: AddressBook = {
     addresses: name => peers.get(name) ?? [],
     nodes: () =>
@@ -61,37 +83,20 @@ export function openAddressBook(
         const peerId = multiaddrs.map(address => address.split('/p2p/')[1]).find(Boolean)
         return peerId ? [{ name, peerId, multiaddrs }] : []
       }),
-    close() {
-      clearTimeout(timer)
-      clearInterval(looking)
-      watcher.close()
-    },
+    close: () => clearInterval(looking),
   }
-  const read = (): void => {
-    stamp = stampOf(file)
+  const looking = setInterval(() => {
+    const now = stampOf(file)
+    if (now === stamp) return
+    stamp = now
     try {
-      peers = readPeers(file)
+      peers = readAddresses(file, onError)
     } catch (error) {
-      onError(error)
-      // probably a half-finished write, and the next event brings the rest; but no event reports free descriptors
-      if (error instanceof MupibError && error.code === 'too_many_files') timer = setTimeout(read, rereadMs)
-      return
+      // The rest of a half-finished write changes the stamp again, but a freed descriptor does not.
+      if (error instanceof MupibError && error.code === 'too_many_files') stamp = 'unread'
+      return onError(error)
     }
     onChange(book)
-  }
-  // watches the folder, because a file replaced by renaming is a different file
-  const watcher = fs.watch(path.dirname(path.resolve(file)), (_event, name) => {
-    if (name !== null && name !== path.basename(file)) return
-    clearTimeout(timer)
-    timer = setTimeout(read, settleMs)
-  })
-  watcher.on('error', onError)
-  const looking = setInterval(() => stampOf(file) === stamp || read(), lookEveryMs).unref()
-  try {
-    // no event tells of a change since the first reading
-    peers = readPeers(file)
-  } catch {
-    timer = setTimeout(read, settleMs)
-  }
+  }, lookEveryMs)
   return book
 }

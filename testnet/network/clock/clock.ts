@@ -38,7 +38,6 @@ export function setClock(actor: Actor, { offsetMs = 0, driftRate = 0 }: ClockShi
       hint: `"mupib testnet restart ${actor.name}" starts it with one`,
     })
   try {
-    // Write in place: the process watches this file, and would miss a rename.
     fs.writeFileSync(actor.clockFile, `${toJson({ offsetMs, driftRate, since: Date.now() })}\n`)
   } catch (error) {
     throw toMupibError(error)

@@ -1,7 +1,6 @@
 // Preloaded into the processes of a local network (node --import), to shift their wall clock as clock.json says. Timers
 // and the monotonic clock are not affected, as on a machine whose time is set wrongly. This is plain JavaScript,
-// because it runs before type stripping is set up. clock.json must be written in place, because the watcher would miss
-// a replaced file.
+// because it runs before type stripping is set up.
 //
 // This needs no system library, and no code in the programs themselves. File times stay true.
 import * as fs from 'node:fs'
@@ -63,6 +62,6 @@ TrueDate.prototype.constructor = ShiftedDate
 TrueDate.now = now
 globalThis.Date = ShiftedDate
 
-// The watcher must not keep the process alive.
-fs.watch(file, { persistent: false }, read)
+// This polls, because a host may have no inotify watches left. It must not keep the process alive.
+fs.watchFile(file, { persistent: false, interval: 20 }, read)
 read()

@@ -1,11 +1,10 @@
 // node:fs of the simulated build: the files of the simulated machine, and the project's own to read.
-import { EventEmitter } from 'node:events'
 import * as real from 'node:fs'
 import * as path from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { root } from '../../../cli/built.js'
 import { type Entry, File, type Files, Folder, systemError, worldFiles } from '../files.ts'
-import { currentLife, currentScheduler } from '../scheduler.ts'
+import { currentScheduler } from '../scheduler.ts'
 import { randomBytes } from './node-crypto.ts'
 import { resolve } from './path.ts'
 
@@ -207,27 +206,3 @@ export function realpathSync(given: Place): string {
 
 /** Links are files that hold a path. */
 export const readlinkSync = (given: Place): string => readFileSync(given, 'utf8') as string
-
-class Watcher extends EventEmitter {
-  readonly #stop: () => void
-
-  constructor(given: Place) {
-    super()
-    const { files, place } = own(given)
-    const [scheduler, life] = [currentScheduler()!, currentLife()]
-    files.get(place, 'watch')
-    this.#stop = files.watch(place, name => void scheduler.after(0, life, () => this.emit('change', 'rename', name)))
-    life?.onEnd(this.#stop)
-  }
-
-  close(): void {
-    this.#stop()
-    this.removeAllListeners()
-  }
-}
-
-export function watch(given: Place, listener?: (event: string, name: string) => void): Watcher {
-  const watcher = new Watcher(given)
-  if (listener) watcher.on('change', listener)
-  return watcher
-}
