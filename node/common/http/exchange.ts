@@ -6,6 +6,7 @@ import * as https from 'node:https'
 import { isIP, type Socket } from 'node:net'
 import { MupibError } from '../../../proto/errors.ts'
 import { notRunningHint } from '../runtime/errors.ts'
+import { proxyAgentFor } from './env-proxy.ts'
 
 export interface HttpRequest {
   readonly method: string
@@ -77,7 +78,8 @@ function unreachable({ url, party }: HttpRequest, cause: NodeJS.ErrnoException):
   const message = /CERT|UNABLE_TO_VERIFY/.test(String(cause.code))
     ? `the TLS certificate of ${url.origin} is refused: ${cause.message}`
     : `${party ? `${party} does not answer` : 'nothing answers'} at ${url.origin}${guess}`
-  return new MupibError('unreachable', message, { hint: hint ?? notRunningHint, cause })
+  const ofProxy = proxyAgentFor(url) && "Node's proxy setting is on: check the proxy, or name this host in NO_PROXY"
+  return new MupibError('unreachable', message, { hint: hint ?? ofProxy ?? notRunningHint, cause })
 }
 
 /** Throws `unreachable`, `timeout`, `too_large` (the reply), and `stopped` if the signal aborts. */
@@ -90,6 +92,8 @@ export async function exchange(request: HttpRequest): Promise<HttpReply> {
   const end = (code: 'stopped' | 'timeout', message: string): void => {
     failure = new MupibError(code, message)
     sent?.destroy(failure)
+    // While a proxy's tunnel is being opened, the request has no socket yet, and Node would hold the error back.
+    if (!sent?.socket) sent?.emit('error', failure)
   }
   const stop = (): void => end('stopped', `the call of ${url} was ended`)
   let timer: NodeJS.Timeout
@@ -204,7 +208,7 @@ function attempt(
 ): Promise<HttpReply> {
   return new Promise((resolve, reject) => {
     const { request: open } = url.protocol === 'https:' ? https : http
-    const agent = url.protocol === 'https:' ? agents.https : agents.http
+    const agent = proxyAgentFor(url) ?? (url.protocol === 'https:' ? agents.https : agents.http)
     const request = open(url, { method, agent, headers: { ...headers, 'content-length': body.length } })
     onOpen(request)
     request.on('error', (error: NodeJS.ErrnoException) =>
