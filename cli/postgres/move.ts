@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { openActorHome, readCertificateFile } from '../../node/common/party/party-home.ts'
 import type { StoreHome } from '../../node/common/postgres/follower.ts'
 import { exportStore, importStore } from '../../node/common/postgres/ownership.ts'
-import { placeOf, postgresVariable } from '../../node/common/postgres/setting.ts'
+import { exampleUrl, placeOf, postgresVariable } from '../../node/common/postgres/setting.ts'
 import { besideFile, readConfig, readJson, statOf, writeAtomic } from '../../node/common/runtime/files.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Output } from '../terminal/output.ts'
@@ -29,7 +29,7 @@ function openStoreHome(dir: string): StoreHome {
   if (postgres) return { name, network, store, postgres }
   throw new MupibError('bad_config', `${file} names no PostgreSQL`, {
     field: 'postgres',
-    hint: `add "postgres": "postgres://USER:PASSWORD@HOST/DATABASE" to it, or set ${postgresVariable}`,
+    hint: `add "postgres": "${exampleUrl}" to it, or set ${postgresVariable}`,
   })
 }
 

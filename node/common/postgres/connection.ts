@@ -1,6 +1,7 @@
 // One connection to PostgreSQL, opened again by the next query after any failure. Its errors never hold the password.
 import pg from 'pg'
 import { MupibError } from '../../../proto/errors.ts'
+import { isLoopback } from '../http/listening.ts'
 import { type PostgresSetting, placeOf } from './setting.ts'
 
 const connectLimitMs = 5_000
@@ -44,8 +45,23 @@ function settingHintFor({ code = '', syscall, message }: NodeJS.ErrnoException):
   if (code === 'ERR_TLS_CERT_ALTNAME_INVALID') return "name the host as the server's TLS certificate does"
   if (/CERT|^UNABLE_TO_/.test(code) || message.includes('sslrootcert'))
     return "the server's TLS certificate must be valid; for a private CA, add sslrootcert=FILE to the URL"
-  if (message.includes('does not support SSL')) return 'turn on "ssl" at the server, or take sslmode out of the URL'
+  if (message.includes('does not support SSL'))
+    return 'turn on "ssl" at the server, or put sslmode=disable into the URL'
   return undefined
+}
+
+/** Without `sslmode`, `pg` does not even try TLS. The client's own fields also reflect PGHOST and PGSSLMODE. */
+function checkEncrypted({ ssl, host }: pg.Client, setting: Pick<PostgresSetting, 'url'>): void {
+  const isChosen = /[?&]sslmode=disable(&|$)/.test(setting.url) || process.env.PGSSLMODE === 'disable'
+  if (ssl || isChosen || isLoopback(host) || host.startsWith('/')) return
+  throw new MupibError(
+    'bad_config',
+    `PostgreSQL at ${placeOf(setting)} would get the password and all rows without TLS`,
+    {
+      field: 'postgres',
+      hint: 'add sslmode=verify-full to the URL, or sslmode=disable if nobody else can read that network',
+    },
+  )
 }
 
 export class Connection {
@@ -97,6 +113,7 @@ export class Connection {
       keepAlive: true,
       types,
     })
+    checkEncrypted(client, this.#setting)
     this.#client = client
     // The client stays, so that the next query fails. A new one would run the rest of a transaction outside of it.
     client.on('error', () => {})
@@ -107,6 +124,7 @@ export class Connection {
   }
 
   #explained(error: NodeJS.ErrnoException): MupibError {
+    if (error instanceof MupibError) return error
     const sqlState = error instanceof pg.DatabaseError ? error.code : undefined
     const message = `PostgreSQL at ${this.place}: ${error.message || error.code}`
     if (sqlState && lastingClasses.test(sqlState))

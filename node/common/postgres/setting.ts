@@ -15,6 +15,8 @@ export interface PostgresSetting {
 /** Takes the place of the config's `postgres`. */
 export const postgresVariable = 'MUPIB_POSTGRES'
 
+export const exampleUrl = 'postgres://USER:PASSWORD@HOST:5432/DATABASE?sslmode=verify-full'
+
 /** Unlike `URL`, PostgreSQL takes a user without a host, as in `postgres://bank@/bank?host=/run/postgresql`. */
 const withHost = (url: string): string => url.replace('@/', '@localhost/')
 
@@ -41,7 +43,7 @@ const cannotObey = (what: string): MupibError =>
 export function checkedUrl(url: string, where: string): string {
   // With a stray "/", "?" or "#" in the password, a part of it would pass for the host, and be shown.
   if (!/^postgres(ql)?:\/\/([^/?#]*@)?[^@]*$/.test(url) || !URL.canParse(withHost(url)))
-    throw new MupibError('bad_config', `${where} must be a URL such as postgres://USER:PASSWORD@HOST:5432/DATABASE`, {
+    throw new MupibError('bad_config', `${where} must be a URL such as ${exampleUrl}`, {
       field: 'postgres',
       hint: 'percent-encode the characters @ / ? # in a password',
     })
