@@ -41,6 +41,20 @@ export function systemCodeOf(error: unknown): string {
   return error instanceof Error && 'code' in error && typeof error.code === 'string' ? error.code : ''
 }
 
+/** Says how to make room for a file. The system reports a lack of inodes as one of space, although `df` shows room. */
+export function makeRoomAt(path: string | undefined): string {
+  if (path === undefined) return 'free some space'
+  // A browser loads this file too, so it imports nothing from Node.
+  const [fs, { dirname }] = [process.getBuiltinModule('node:fs'), process.getBuiltinModule('node:path')]
+  try {
+    const { files, ffree } = fs.statfsSync(path)
+    // The work that has failed may have removed a few files of its own since.
+    return files > 0 && ffree < 16 ? 'the disk has no inodes left (df -i): delete files of any size' : 'free some space'
+  } catch {
+    return makeRoomAt(dirname(path) === path ? undefined : dirname(path))
+  }
+}
+
 /** Gives errors of the operating system their stable code. Anything else without a code becomes `bug`. */
 export function toMupibError(error: unknown): MupibError {
   if (error instanceof MupibError) return error
@@ -55,7 +69,10 @@ export function toMupibError(error: unknown): MupibError {
     case 'ENOSPC':
     case 'EDQUOT':
     case 'EFBIG':
-      return new MupibError('disk_full', `no space left: ${what}`, { hint: 'free some space and repeat', cause: error })
+      return new MupibError('disk_full', `no space left: ${what}`, {
+        hint: `${makeRoomAt(path)} and repeat`,
+        cause: error,
+      })
     case 'EIO':
       return new MupibError('store_write_failed', `the disk reports an error: ${what}`, { cause: error })
     case 'EMFILE':

@@ -1,6 +1,7 @@
 // Storage errors with stable codes. Translates errors of LevelDB and the system.
 import { toHex } from '../../../proto/bytes.ts'
 import { MupibError } from '../../../proto/errors.ts'
+import { makeRoomAt } from '../runtime/errors.ts'
 import { codeOf, isSendersFault } from '../runtime/faults.ts'
 
 const corruptHint =
@@ -65,7 +66,7 @@ export function toStoreError(
   if (/LEVEL_LOCKED/.test(text)) return storeLocked(location)
   if (/No space left|ENOSPC|quota exceeded|EDQUOT|File too large|EFBIG/i.test(text)) {
     return new MupibError('disk_full', `disk full: store ${location} could not be written`, {
-      hint: 'Free some space; everything that was acknowledged is stored. A service must be started again. See "A disk fills up" in docs/operators.md',
+      hint: `${makeRoomAt(location)}; everything that was acknowledged is stored. A service must be started again. See "A disk fills up" in docs/operators.md`,
       ...fields,
     })
   }
