@@ -15,7 +15,7 @@ export interface WorkOrder {
 export type WorkAnswer = { readonly result: RunResult } | { readonly failure: ReturnType<MupibError['toJSON']> }
 
 // Ctrl-C reaches every process of the terminal. Ignore it here, because the parent ends its workers.
-for (const name of ['SIGINT', 'SIGHUP'] as const) process.on(name, () => {})
+process.on('SIGINT', () => {})
 
 export default async function answer({ trial, keepIn, keepsOnlyFailed }: WorkOrder): Promise<WorkAnswer> {
   try {

@@ -16,6 +16,10 @@ test('answers are those to their orders, whichever is ready first', async () => 
   expect(counts).toEqual([1, 2, 3, 4, 5, 6])
 })
 
+test('a worker leaves SIGHUP to its parent', async () => {
+  expect(await runOnCores(worker, [doubled(0)], () => {}, new AbortController().signal)).toEqual([0])
+})
+
 test('a signal ends the work at once', async () => {
   const stop = new AbortController()
   const work = streamOnCores(worker, {

@@ -13,9 +13,12 @@ const root = new URL('../..', import.meta.url)
 /** Returns the file that Node has to run for a TypeScript file. That is the file's build, if it is up to date. */
 const runnable = (file: URL): string => fileURLToPath(freshBuild(file.href.slice(root.href.length)) ?? file)
 
+/** A shell sends SIGHUP to all processes of a job. The parent decides whether that ends the work. */
+const outliveHangUp = "--import=data:text/javascript,process.on('SIGHUP',()=>{})"
+
 /** Forks a TypeScript file with an IPC channel. */
 export function forkTypeScript(file: URL, args: readonly string[], options: ForkOptions): ChildProcess {
-  return fork(runnable(file), args, { ...options, execArgv: [] })
+  return fork(runnable(file), args, { ...options, execArgv: [outliveHangUp] })
 }
 
 // Flags for workers. All cores are busy, so GC helper threads would only compete for them. With a large young
@@ -52,7 +55,7 @@ export async function streamOnCores<Order, Answer>(file: URL, work: CoreWork<Ord
     filename: runnable(file),
     runtime: 'child_process',
     serialization: 'advanced',
-    execArgv: workerFlags,
+    execArgv: [...workerFlags, outliveHangUp],
     env: process.env as Record<string, string>,
     minThreads: 0,
     maxThreads: jobs,
