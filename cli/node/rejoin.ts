@@ -18,7 +18,8 @@ import { confirm } from './confirm.ts'
 const explanation = (name: string, validators: number): string =>
   `This is for a store that was lost or is an old copy: it lacks votes that the key of ${name} has signed. With it, ${name} may vote
 again once a block is final beyond every view in which the others hold a vote of ${name}. It holds for one start. That is safe while no more than
-${faultsTolerated(validators)} of the ${validators} validators lie or have lost their stores; beyond that, two blocks could become final at one height.`
+${faultsTolerated(validators)} of the ${validators} validators lie or have lost their stores; beyond that, two blocks could become final at one height.
+If another node runs with this key, do not rejoin: the two would sign against each other.`
 
 /**
  * Records the permission in the store of a stopped validator, after asking for confirmation on a terminal. Throws

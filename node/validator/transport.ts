@@ -74,6 +74,9 @@ export const messageFrame = (message: Message): Uint8Array => {
   }
 }
 
+/** The network's events on which an operator has to act. */
+const warnings = ['upgrade_needed', 'key_used_twice']
+
 export class Transport implements Peers {
   readonly traffic = new Traffic(() => this.#roster)
   readonly #options: TransportOptions
@@ -119,7 +122,7 @@ export class Transport implements Peers {
       listen: this.#listen,
       networkTag: network.slice(0, 16),
       isAdmitted: peerId => this.#roleOf(peerId),
-      log: ({ kind, ...fields }) => log(kind === 'upgrade_needed' ? 'warn' : 'debug', { event: kind, ...fields }, kind),
+      log: ({ kind, ...fields }) => log(warnings.includes(kind) ? 'warn' : 'debug', { event: kind, ...fields }, kind),
     })
     this.#host = host
     const { random } = Math
@@ -154,7 +157,7 @@ export class Transport implements Peers {
     this.#book = openAddressBook(
       peersFile,
       () => this.follow(),
-      error => log('warn', { event: 'peers_file', reason: String(error) }, 'the peers file cannot be read or watched'),
+      error => log('warn', { event: 'peers_file', reason: String(error) }, 'the peers file needs a correction'),
     )
     this.#redialer = createRedialer({ host, peers: [], isMutual: true, random })
     this.follow()

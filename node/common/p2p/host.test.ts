@@ -47,6 +47,19 @@ describe('a host', () => {
     await expect(createHost(options)).rejects.toMatchObject({ code: 'bad_config' })
   })
 
+  it('names a key with which two processes keep replacing each other', async () => {
+    const { host, events } = await createTestHost(1, validators(2))
+    await host.start()
+    const peers = [{ peerId: host.peerId, multiaddrs: host.multiaddrs() }]
+    for (const twin of [await startHost(2), await startHost(2)]) {
+      const redialer = createRedialer({ host: twin, peers, isMutual: false, random: () => 0.5 })
+      stopAfter(() => redialer.stop())
+    }
+    const named = () => events.filter(({ kind }) => kind === 'key_used_twice')
+    await until(() => named().length > 0)
+    expect(named()).toMatchObject([{ peerId: peerIdOf(2), reason: expect.stringMatching(/at \/ip4.* and \/ip4/) }])
+  })
+
   it('reaches a peer whose first address is silent', async () => {
     const silent = createServer(socket => socket.on('error', () => {}).resume())
     stopAfter(() => void silent.close())

@@ -200,6 +200,8 @@ function createNode(
 class Connections {
   readonly #byPeer = new Map<string, Connection[]>()
   readonly #listeners = new Set<PeerListener>()
+  /** How many young connections in a row were replaced before this one. */
+  readonly #replacements = new WeakMap<Connection, number>()
   readonly #log: (event: NetworkEvent) => void
 
   constructor(log: (event: NetworkEvent) => void) {
@@ -231,12 +233,22 @@ class Connections {
     // A peer dials only if it has no connection, so an earlier one that it dialled is dead. If both sides dialled at
     // once, both connections stay: closing one would make the peers flap, and keeping it costs only pings.
     if (connection.direction === 'inbound') {
-      for (const earlier of known)
-        if (earlier.direction === 'inbound') earlier.abort(new Error('replaced by a newer connection'))
+      for (const earlier of known) if (earlier.direction === 'inbound') this.#replace(earlier, connection)
     }
     if (known.length > 0) return
     this.#log({ kind: 'peer_connected', peerId })
     this.#tell(listener => listener.onConnect?.(peerId))
+  }
+
+  /** Two processes with one key each dial again as soon as the other has replaced their connection. */
+  #replace(earlier: Connection, newer: Connection): void {
+    const isYoung = newer.timeline.open - earlier.timeline.open < 3 * networkLimits.redialCapMs
+    const inARow = isYoung ? (this.#replacements.get(earlier) ?? 0) + 1 : 0
+    this.#replacements.set(newer, inARow)
+    earlier.abort(new Error('replaced by a newer connection'))
+    if (inARow !== 3) return
+    const reason = `two processes seem to run with one key, at ${earlier.remoteAddr} and ${newer.remoteAddr}; stop one`
+    this.#log({ kind: 'key_used_twice', peerId: newer.remotePeer.toString(), reason })
   }
 
   closed(connection: Connection): void {

@@ -138,7 +138,7 @@ export class Status {
         state: 'suspended',
         reason: core.rejoin
           ? 'it may rejoin once the others have made another block final; leave it running'
-          : 'the store lacks votes that others hold of this key; stop it and run: mupib node rejoin --config FILE',
+          : 'the store lacks votes that others hold of this key; stop it, and unless another node runs with this key, run: mupib node rejoin --config FILE',
       }
     if (up < quorum)
       return {
