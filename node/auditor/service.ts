@@ -4,7 +4,7 @@ import type { FastifyInstance } from 'fastify'
 import { bytesOfHex, fromHex, toHex } from '../../proto/bytes.ts'
 import { decodeTerms } from '../../proto/channel/terms.ts'
 import { MupibError } from '../../proto/errors.ts'
-import { presentedFromJson } from '../../proto/payment/payment.ts'
+import { presentedFromJson, returnFromJson } from '../../proto/payment/payment.ts'
 import { channelToJson } from '../common/channel/escrow/json.ts'
 import { addChannelTrackerRoutes, callerKey } from '../common/channel/escrow/routes.ts'
 import { channelSchemas } from '../common/channel/escrow/schemas.ts'
@@ -47,6 +47,7 @@ export function createAuditorServer(auditor: Auditor, options: ServerOptions): F
   })
   addOpenApiRoute(server, `auditor ${auditor.home.name}`)
   addPaymentRoutes(server, auditor)
+  addReturnRoute(server, auditor)
   addDisputeRoutes(server, auditor)
   addOperationRoutes(server, auditorOperations, auditor)
   addTokenStateRoute(server, auditor)
@@ -136,6 +137,22 @@ function addPaymentRoutes(server: FastifyInstance, auditor: Auditor): void {
     async request => {
       const payment = presentedFromJson(request.body, home.network)
       return answerJson(auditor, await intake.inquire(payment, callerOf(request)))
+    },
+  )
+}
+
+function addReturnRoute(server: FastifyInstance, { context, queues }: Auditor): void {
+  const body = object({ groups: list(report), payment: report })
+  const description = route('notes a return to the bank, so that no payment with its tokens is approved', object({}), {
+    body,
+  })
+  server.post(
+    '/returns',
+    { config: { access: ['user'], description }, bodyLimit: bodyLimits.payment },
+    async request => {
+      const { tokens } = returnFromJson(request.body, 'return')
+      await context.write([queues.spent.noteReturned(toHex(callerOf(request).facts.publicKey), tokens)])
+      return {}
     },
   )
 }

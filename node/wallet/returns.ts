@@ -6,6 +6,7 @@ import { limits } from '../../proto/limits.ts'
 import { paymentDigest, returnTo, returnToJson } from '../../proto/payment/payment.ts'
 import { type LooseToken, signPayload } from '../../proto/token.ts'
 import { toMupibError } from '../common/runtime/errors.ts'
+import { atMost } from '../common/runtime/timers.ts'
 import type { RecoveryHooks, WalletContext } from './context.ts'
 import type { ReturnEntry, Withdrawal } from './entries.ts'
 import type { Outcome } from './entry-runner.ts'
@@ -76,14 +77,22 @@ export function signReturn(home: WalletHome, number: number, of: readonly LooseT
   return { kind: 'return', number, time, digest, payment, refunded: undefined }
 }
 
+/** How long a return waits for the auditor, in milliseconds. A silent auditor must not hold back a user's money. */
+const auditorWaitMs = 1_000
+
 /**
  * Sends a return, and returns how many tokens the bank refunded. Idempotent: the bank recognizes a return by its bytes.
  */
-async function sendReturn({ parties }: WalletContext, bank: string, { payment }: ReturnEntry): Promise<number> {
-  const reply = await parties.bank<{ refundedTokens?: unknown }>(bank, 'POST', '/returns', returnToJson(payment))
+async function sendReturn({ home, parties }: WalletContext, bank: string, { payment }: ReturnEntry): Promise<number> {
+  const body = returnToJson(payment)
+  const reply = await parties.bank<{ refundedTokens?: unknown }>(bank, 'POST', '/returns', body)
   const refunded = Number(reply.refundedTokens)
   if (!Number.isSafeInteger(refunded) || refunded < 0 || refunded > payment.tokens.length)
     throw new MupibError('malformed', 'the bank does not say how many tokens it refunded')
+  // From now on the auditor declines these tokens if an old copy of this wallet pays with them. It hears of the return
+  // only after the bank, because the tokens of a return that never arrives are still good in a restored wallet.
+  const showToAuditor = async (): Promise<unknown> => parties.auditor(home.own.auditor, 'POST', '/returns', body)
+  await atMost(auditorWaitMs, showToAuditor()).catch(() => {})
   return refunded
 }
 

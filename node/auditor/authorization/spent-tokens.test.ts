@@ -1,7 +1,9 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
+import { returnToJson } from '../../../proto/payment/payment.ts'
+import { signedCall } from '../../common/http/client.ts'
 import { createMemoryDatabase } from '../../common/storage/memory-database.ts'
 import { AuditorWorld } from '../../testing/parties/auditor.ts'
-import { altered } from '../../testing/parties/homes.ts'
+import { altered, returnWith } from '../../testing/parties/homes.ts'
 import { eventually, until } from '../../testing/waiting.ts'
 
 let world: AuditorWorld
@@ -76,6 +78,23 @@ it('learns from its verdict that a token was spent at another auditor', async ()
     await auditor.flush()
   }
   expect((await world.buy(second, user, user.tokens)).said).toBe(spent)
+})
+
+it('notes as returned only tokens of the caller that a bank has signed', async () => {
+  const auditor = await open(10)
+  const [user, other] = [await world.user(2), await world.user(1)]
+  const peer = { base: await world.serveAuditor(auditor), name: 'auditor', role: 'auditor' }
+  const report = ({ identity }, tokens) => {
+    const body = returnToJson(returnWith(identity.network, identity.key, tokens))
+    return signedCall({ identity, checks: auditor.checks }, peer, 'POST', '/returns', body).catch(error => error.code)
+  }
+  const [first, second] = user.tokens
+  expect(await report(other, [first])).toBe('holder_mismatch')
+  expect(await report(user, [first, { ...first, index: 256 }])).toBe('bad_signature')
+  expect(await report(user, [{ ...first, group: { ...first.group, bank: '00'.repeat(32) } }])).toBe('bad_signature')
+  expect(await report(user, [second])).toEqual({})
+  const buy = async token => (await world.buy(auditor, user, [token])).said
+  expect([await buy(first), await buy(second)]).toEqual(['approved', spent])
 })
 
 it('deletes the rows of expired tokens', async () => {

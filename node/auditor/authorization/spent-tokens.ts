@@ -3,6 +3,9 @@
 //
 // A token counts as taken while its payment is open, and after the ledger has called it consumed or a duplicate. So the
 // tokens of a declined payment are free again, a forged token leaves no row, and a purchase on credit writes nothing here.
+// A token also counts as taken once its holder has reported its return to the bank.
+import { toHex } from '../../../proto/bytes.ts'
+import { MupibError } from '../../../proto/errors.ts'
 import type { TokenBlock } from '../../../proto/records.ts'
 import type { LooseToken } from '../../../proto/token.ts'
 import type { TransactionVerdict } from '../../../proto/verdict.ts'
@@ -10,6 +13,7 @@ import { codec, column, table } from '../../common/party/table.ts'
 import { groupBy } from '../../common/runtime/lists.ts'
 import type { Database } from '../../common/storage/database.ts'
 import type { Change, Context } from '../context.ts'
+import { isSigned } from './token-value.ts'
 import { openPaymentsIn, type QueueState } from './user-queue.ts'
 
 type Place = Pick<LooseToken, 'group' | 'index'>
@@ -26,7 +30,7 @@ const keyOf = ({ group, index }: Place) =>
   [group.expiry, group.holder, group.bank, group.publication, Math.floor(index / rowTokens)] as const
 
 /** Sorts one holder's tokens by their rows, each under a name for its key. */
-const byRow = (tokens: readonly Place[]): Map<string, Place[]> =>
+const byRow = <T extends Place>(tokens: readonly T[]): Map<string, T[]> =>
   groupBy(
     tokens,
     ({ group, index }) => `${group.expiry}/${group.bank}/${group.publication}/${Math.floor(index / rowTokens)}`,
@@ -69,19 +73,39 @@ export class SpentTokens {
 
   /** Notes the tokens of a user's block that these verdicts call spent. `hasAny` knows them at once. */
   note(user: string, { groups, transactions }: TokenBlock, verdicts: readonly TransactionVerdict[]): Change {
-    if (!this.#context.home.own.declineSpent) return { operations: [] }
     const tokens = verdicts.flatMap(({ index: payment, tokens: judged }) =>
       transactions[payment]!.tokens.filter((_, at) => judged[at]!.use === 'consumed' || judged[at]!.verdict === '10'),
     )
-    const rows = [...byRow(tokens.map(({ group, index }) => ({ group: groups[group]!, index })))].map(
-      ([name, places]) => {
-        const bits = new Uint8Array(rowTokens / 8)
-        bits.set(this.#row(user + name, places[0]!) ?? [])
-        for (const { index } of places) bits[byteOf(index)]! |= bitOf(index)
-        this.#recent.set(user + name, bits)
-        return { name: user + name, bits, put: spent.put(keyOf(places[0]!), bits) }
-      },
+    const places = tokens.map(({ group, index }) => ({ group: groups[group]!, index }))
+    return this.#mark(user, places)
+  }
+
+  /**
+   * Notes tokens that a user says it has returned to the bank. A false report blocks only that user's tokens. Throws
+   * `holder_mismatch`, `bad_signature`.
+   */
+  noteReturned(user: string, tokens: readonly LooseToken[]): Change {
+    if (tokens.some(({ group }) => toHex(group.holder) !== user))
+      throw new MupibError('holder_mismatch', 'only their holder reports tokens as returned', { field: 'holder' })
+    // One signature for each row is enough to keep a user from filling the store with rows of made-up tokens.
+    if (
+      !byRow(tokens)
+        .values()
+        .every(([first]) => isSigned(this.#context.home, first!))
     )
+      throw new MupibError('bad_signature', 'no known bank has signed these tokens', { field: 'tokens' })
+    return this.#mark(user, tokens)
+  }
+
+  #mark(user: string, tokens: readonly Place[]): Change {
+    if (!this.#context.home.own.declineSpent) return { operations: [] }
+    const rows = [...byRow(tokens)].map(([name, places]) => {
+      const bits = new Uint8Array(rowTokens / 8)
+      bits.set(this.#row(user + name, places[0]!) ?? [])
+      for (const { index } of places) bits[byteOf(index)]! |= bitOf(index)
+      this.#recent.set(user + name, bits)
+      return { name: user + name, bits, put: spent.put(keyOf(places[0]!), bits) }
+    })
     const done = (): void => {
       for (const { name, bits } of rows) if (this.#recent.get(name) === bits) this.#recent.delete(name)
       if (Math.abs(Date.now() - this.#sweptAt) >= sweepEveryMs)

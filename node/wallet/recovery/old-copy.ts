@@ -3,13 +3,13 @@
 // Before its first payment or return after a start, and after a payment was declined for its tokens, the wallet asks:
 // - its auditor for the newest payment that bears the wallet's signature (`GET /payments/newest`);
 // - the auditor that it has left, until it has paid through the new one, waiting a second at most;
-// - its bank about its oldest 2,048 tokens, because auditors do not hear of returns, again waiting a second.
+// - its bank about its oldest 2,048 tokens, because an auditor may have missed a return, again waiting a second.
 //
 // Limit: A wallet does not notice that it is an old copy in four cases, and its user may then be charged for double
 // spending. First, the payment that it lacks was not presented yet, or went through an auditor that the wallet does not
 // ask or that has ended. Second, the auditor has lost its store too, and the tills have not presented their sales again
-// yet. Third, the wallet lacks only a return, and its bank is silent. Fourth, the user returns tokens with
-// `--unchecked`, or with `--anyway` while the auditor is silent.
+// yet. Third, the wallet lacks only a return that its present auditor has not heard of, and its bank is silent. Fourth,
+// the user returns tokens with `--unchecked`, or with `--anyway` while the auditor is silent.
 import { MupibError, transientCodes } from '../../../proto/errors.ts'
 import { FieldReader } from '../../../proto/field-reader.ts'
 import { readSignedParts } from '../../../proto/payment/payment.ts'
