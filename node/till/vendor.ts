@@ -75,7 +75,7 @@ async function hasOnlyTabs(home: VendorHome): Promise<boolean> {
       // Only a channel with something to claim counts. Otherwise a client could keep the till from starting by never
       // closing its channel.
       const isPaid = store.payment(channel, 1) && bytesEqual(store.channel(channel)!.terms.vendor, home.key.publicKey)
-      return isPaid || store.progress(channel)?.claim
+      return isPaid || store.progress(channel)?.claim || store.spareClaim(channel)
     })
     if (open)
       throw new MupibError('bad_config', `the config has no "channels", but channel ${open} is not settled`, {

@@ -68,6 +68,7 @@ export class VendorChannels {
       () => listening?.vendor.stop(),
       () => listening?.host.stop(),
       () => this.live.watcher.stopped(),
+      () => this.live.signSpareClaims(),
       () => this.#goods?.close(),
       () => this.live.store.close(),
     )

@@ -1,5 +1,13 @@
 // The unsettled channels of a till, of every kind: accepts offers, acts on what the ledger certifies, and ends each
 // channel in time for its claim. A `ChannelKind` takes the payments and makes the claim.
+//
+// Only the key in a channel's terms can sign its claim. So the till keeps a signed spare claim for each running channel,
+// and submits that if it starts with a new key. It signs at its start, once a minute and at its stop, because a signature
+// for each payment would make payments dearer.
+//
+// Limit: If a till crashes and next starts with a new key, it loses what its channels and tabs have earned in the last
+// minute before the crash. And whoever has a copy of a till's store can settle its running channels at what they had
+// earned by then.
 
 import { setMaxListeners } from 'node:events'
 import { bytesEqual } from '../../../proto/bytes.ts'
@@ -12,11 +20,11 @@ import { MupibError } from '../../../proto/errors.ts'
 import { type ChannelStatus, channelStage } from '../../../proto/verdict.ts'
 import { channelLimits, hasLapsed } from '../../common/channel/limits.ts'
 import { ChannelLedger } from '../../common/channel/relays.ts'
-import type { CertifiedStatus, ChannelStore, Consent, StoredChannel } from '../../common/channel/store.ts'
+import type { CertifiedStatus, ChannelStore, Consent, StoredChannel, VendorClaim } from '../../common/channel/store.ts'
 import { FailStop } from '../../common/party/fail-stop.ts'
 import type { PartyLog } from '../../common/party/party-log.ts'
-import { KeyedMutex } from '../../common/runtime/mutex.ts'
-import { timerMsUntil } from '../../common/runtime/timers.ts'
+import { KeyedMutex, Mutex } from '../../common/runtime/mutex.ts'
+import { inTurns, timerMsUntil } from '../../common/runtime/timers.ts'
 import type { VendorHome } from '../home.ts'
 import {
   type Accepted,
@@ -27,6 +35,9 @@ import {
   shortestWindowMs,
 } from './channel-offers.ts'
 import { ChannelWatcher } from './channel-watch.ts'
+
+/** How often a running till renews its spare claims, in milliseconds. */
+const spareEveryMs = 60_000
 
 /** A channel that the till has accepted, and that is not settled. */
 export interface Live extends Accepted {
@@ -41,6 +52,9 @@ export interface Live extends Accepted {
   certificate?: Digest | undefined
 }
 
+/** The index that a vendor can claim, with its word. */
+export type Earned = Pick<VendorClaim, 'index' | 'value'>
+
 /** A way to pay through a channel: over a stream (streams.ts), or with the vouchers of a tab (../tabs/tab-channels.ts). */
 export interface ChannelKind {
   /** What the till asks of a channel of this kind. */
@@ -51,6 +65,8 @@ export interface ChannelKind {
   holds(channel: Digest): boolean
   /** Returns whether a channel was accepted for goods that are no longer on sale. */
   isOfOtherGoods?(stored: StoredChannel): boolean
+  /** Returns what a channel has earned according to the store, if that is more than this index. */
+  earnedAbove(channel: Digest, index: number): Promise<Earned | undefined>
   /** Continues what the till was doing with the live channels of this kind when it stopped. */
   resume(): Promise<void>
   /** Resolves once the till can serve channels of this kind. */
@@ -78,7 +94,9 @@ export class LiveChannels {
   readonly #live = new Map<Digest, Live>()
   readonly #offers = new KeyedMutex<Digest>()
   readonly #startedAt = Date.now()
+  readonly #signing = new Mutex()
   #watching: NodeJS.Timeout | undefined
+  #spareTimer: NodeJS.Timeout | undefined
 
   /** `windowMs` is the dispute window that the till asks for. */
   constructor(home: VendorHome, store: ChannelStore, windowMs: number, log: PartyLog) {
@@ -134,9 +152,7 @@ export class LiveChannels {
         await this.store.drop(channel)
         continue
       }
-      // The till cannot sign a claim for a channel of its former key. It follows one only if that key had signed a
-      // claim.
-      const isClaimable = bytesEqual(terms.vendor, this.home.key.publicKey) || this.store.progress(channel)?.claim
+      const isClaimable = bytesEqual(terms.vendor, this.home.key.publicKey) || (await this.#endWithSpareClaim(channel))
       if (isClaimable && state !== 'settled') this.#live.set(channel, { terms, state, isOfOtherGoods, kind })
     }
     this.watcher.reportAgain(
@@ -149,6 +165,34 @@ export class LiveChannels {
     for (const kind of kinds) await kind.resume()
     this.#watchEnds()
     for (const { terms } of this.#live.values()) this.watcher.follow(terms)
+    const sign = (): void => void this.signSpareClaims().catch(this.failStop.stop)
+    this.#spareTimer = setInterval(sign, spareEveryMs).unref()
+    sign()
+  }
+
+  /** Ends a channel of a former key with its spare claim, unless it has ended. Returns whether it has a claim now. */
+  async #endWithSpareClaim(channel: Digest): Promise<boolean> {
+    const { phase = 'open', count = 0, claim: final } = this.store.progress(channel) ?? {}
+    if (phase !== 'open') return final !== undefined
+    const claim = this.store.spareClaim(channel)
+    if (claim) await this.store.write(channel, { progress: { phase: 'closed', count, claim } })
+    return claim !== undefined
+  }
+
+  /** Signs and stores a spare claim for each running channel that has earned more since its last one. */
+  signSpareClaims(): Promise<void> {
+    return this.#signing.run(async () => {
+      if (this.failStop.hasFailed) return
+      const claims: [Digest, VendorClaim][] = []
+      for await (const [channel, { kind, state }] of inTurns(this.#live)) {
+        if (!state || this.store.progress(channel)?.claim) continue
+        const earned = await kind.earnedAbove(channel, this.store.spareClaim(channel)?.index ?? 0)
+        if (!earned) continue
+        const vendor = signClose(channel, 'vendor', earned.index, this.home.key)
+        claims.push([channel, { form: 'vendor', ...earned, vendor }])
+      }
+      if (claims.length > 0) await this.store.putSpareClaims(claims)
+    })
   }
 
   /**
@@ -348,6 +392,7 @@ export class LiveChannels {
   stop(): void {
     this.failStop.beginClosing()
     this.#ending.abort()
+    clearInterval(this.#spareTimer)
     clearTimeout(this.#watching)
   }
 }

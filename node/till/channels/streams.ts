@@ -17,7 +17,14 @@ import type { VendorHome } from '../home.ts'
 import { type ChannelOffer, channelOffer } from './channel-offers.ts'
 import type { ChannelSettings } from './channel-settings.ts'
 import type { Goods } from './goods.ts'
-import { type ChannelKind, type ChannelServer, type Live, type LiveChannels, unknownChannel } from './live-channels.ts'
+import {
+  type ChannelKind,
+  type ChannelServer,
+  type Earned,
+  type Live,
+  type LiveChannels,
+  unknownChannel,
+} from './live-channels.ts'
 import type { ChannelVendor, ChannelVendorOptions, VendorProgress } from './vendor.ts'
 
 /** A channel as shown to its vendor. */
@@ -78,6 +85,11 @@ export class StreamChannels implements ChannelKind {
     return goods !== this.#goods.stamp
   }
 
+  async earnedAbove(channel: Digest, index: number): Promise<Earned | undefined> {
+    const last = await this.#store.lastPayment(channel)
+    return last && last.index > index ? { index: last.index, value: last.word } : undefined
+  }
+
   async resume(): Promise<void> {
     if ([...this.#channels.of(this)].some(([, { state }]) => state)) await this.ready()
   }
@@ -103,8 +115,9 @@ export class StreamChannels implements ChannelKind {
   /** Ends a channel without its client, and claims what was paid. `show` reports the progress. Throws `not_found`, `bad_key`. */
   async end(channel: Digest): Promise<VendorChannelShown> {
     // The ledger would refuse a claim under the present key, and once stored, it would take the place of a valid one.
-    if (!bytesEqual(this.#stored(channel).terms.vendor, this.#home.key.publicKey))
-      throw new MupibError('bad_key', 'this channel belongs to a former key, and only that can claim it')
+    const isOwn = bytesEqual(this.#stored(channel).terms.vendor, this.#home.key.publicKey)
+    if (!isOwn && !this.#store.progress(channel)?.claim)
+      throw new MupibError('bad_key', 'this channel belongs to a former key, which has signed no claim for it')
     const { vendor } = await this.ready()
     await vendor.end(channel)
     return this.show(channel)

@@ -2,10 +2,11 @@
 // channel ends.
 import { type ChannelTerms, signChannel } from '../../../proto/channel/terms.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
+import { unitsFor } from '../../../proto/tabs/price.ts'
 import type { ChannelStatus } from '../../../proto/verdict.ts'
 import { checkSigned, checkTabTerms, servedUntil, tabOffer } from '../channels/channel-offers.ts'
-import type { ChannelKind, ChannelServer, Live, LiveChannels } from '../channels/live-channels.ts'
-import { newSellerRow, type SellerRow, SellerTab } from './tab.ts'
+import type { ChannelKind, ChannelServer, Earned, Live, LiveChannels } from '../channels/live-channels.ts'
+import { booksOf, newSellerRow, type SellerRow, SellerTab } from './tab.ts'
 
 export class TabChannels implements ChannelKind, ChannelServer {
   readonly offer = tabOffer
@@ -22,10 +23,18 @@ export class TabChannels implements ChannelKind, ChannelServer {
     return this.#channels.store.tab(channel) !== undefined
   }
 
+  async earnedAbove(channel: Digest, index: number): Promise<Earned | undefined> {
+    const { store } = this.#channels
+    const [row, { terms }] = [store.tab<SellerRow>(channel)!, store.channel(channel)!]
+    return unitsFor(BigInt(row.spent), terms.unit) > index ? booksOf(terms, row).due() : undefined
+  }
+
   async resume(): Promise<void> {
-    // The till may have crashed before it stored or submitted its claim for a tab that has ended.
+    const { store } = this.#channels
+    // The till may have crashed before it stored or submitted its claim for a tab that has ended. A tab of a former
+    // key ends here, with its spare claim.
     for (const [channel, { state }] of this.#channels.of(this))
-      if (state === 'closing' || this.#channels.store.tab<SellerRow>(channel)!.isClosed)
+      if (state === 'closing' || store.tab<SellerRow>(channel)!.isClosed || store.progress(channel)?.claim)
         await this.find(channel)?.close('seller')
   }
 

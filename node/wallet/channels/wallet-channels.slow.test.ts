@@ -556,10 +556,21 @@ describe('a channel of a wallet', () => {
     expect(await pair.balances()).toMatchObject({ escrow: 20n })
   })
 
+  it('pays its vendor although the till has started with a new key', async () => {
+    const pair = await Pair.start()
+    const channel = await pair.open()
+    await pair.pay(2)
+    const renewed = await pair.world.withNewKey(pair.till)
+    await renewed.channels!.end(channel)
+    await eventually(async () => expect(await pair.balances()).toEqual({ client: money - 4n, vendor: 4n, escrow: 0n }))
+    await eventually(async () => expect((await renewed.channels!.show(channel)).state).toBe('settled'))
+  })
+
   it('gets no claim under a new key of its vendor, which would take the place of a good one', async () => {
     const pair = await Pair.start()
     const channel = await pair.open()
     await pair.pay(2)
+    vi.spyOn(ChannelStore.prototype, 'putSpareClaims').mockResolvedValue()
     const renewed = await pair.world.withNewKey(pair.till)
     await expect(renewed.channels!.end(channel)).rejects.toMatchObject({ code: 'bad_key' })
   })
