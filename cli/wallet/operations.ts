@@ -21,6 +21,7 @@ import {
   writeHome,
 } from '../../node/wallet/home.ts'
 import { backupText, decryptBackup, fillStore, readBackup } from '../../node/wallet/recovery/backup.ts'
+import { isUnsigned } from '../../node/wallet/state.ts'
 import { WalletStore } from '../../node/wallet/store.ts'
 import { WalletCore } from '../../node/wallet/wallet.ts'
 import { bytesOfHex, toHex } from '../../proto/bytes.ts'
@@ -30,6 +31,7 @@ import { MupibError } from '../../proto/errors.ts'
 import type { Json } from '../../proto/formatting.ts'
 import { genesisHash } from '../../proto/genesis.ts'
 import { Members } from '../../proto/payment/members.ts'
+import { serialText } from '../../proto/payment/serial.ts'
 import { isName } from '../../proto/records.ts'
 import { quoted } from '../terminal/advice.ts'
 import { passphrasesToTry, readPassphrase } from './passphrase.ts'
@@ -199,6 +201,11 @@ export async function restoreWallet(
     throw new MupibError('wrong_network', `${file} is a wallet of another network than ${genesisFile}`)
   const { certificate, seed, settings, name, tokens, entries } = backup
   new Roots(genesis).checkOwn(certificate)
+  const members = await membersOf(network, genesisFile)
+  // These tokens stay in the wallet: only the bank can tell damage from a false signature that it has published (U15).
+  const damaged = tokens
+    .filter(token => isUnsigned({ members, network: backup.network }, token))
+    .map(({ group, index }) => serialText(members, group.bank, group.publication, index))
   checkVacant(folder)
   // A genesis.json alone does not make a folder a network's: a wallet on its own machine may keep one in its folder.
   if (statOf(join(folder, 'genesis.json')) && ['users', 'validators'].some(part => statOf(join(folder, part))))
@@ -221,6 +228,10 @@ export async function restoreWallet(
     folder,
     unchecked: tokens.filter(({ state }) => state.kind === 'unchecked').length,
     open: entries.filter(isOpenEntry).length,
+    ...(damaged.length > 0 && {
+      damaged,
+      note: 'the damaged tokens fail their signatures and pay for nothing: restore another copy, or go on with mupib user recover',
+    }),
     ...(isOld && {
       note: 'of release 4c72fac: only the key is restored, and unused tokens were credited to the account',
     }),

@@ -1,4 +1,5 @@
 // What the parts of a wallet share, and the one interface through which they reach recovery/.
+import type { MupibError } from '../../proto/errors.ts'
 import type { MemberNews } from '../common/party/members/member-news.ts'
 import type { Counterparties } from './counterparties.ts'
 import type { Entry, KeyEpoch, ReturnEntry } from './entries.ts'
@@ -30,8 +31,8 @@ export interface RecoveryHooks {
   /** Makes the next check ask auditor and bank again. */
   forgetStoreCheck(): void
   /**
-   * Removes the used tokens from a return that the bank has refused (U5). Returns the smaller return, which is already
-   * finished if no token is left, or undefined if the bank calls no token used.
+   * Removes the used or damaged tokens from a return that the bank has refused (U5). Returns the smaller return, which
+   * is already finished if no token is left, or undefined if no token explains the refusal.
    */
-  shrinkReturn(entry: ReturnEntry, epoch: KeyEpoch): Promise<ReturnEntry | undefined>
+  shrinkReturn(entry: ReturnEntry, epoch: KeyEpoch, refusal: MupibError): Promise<ReturnEntry | undefined>
 }

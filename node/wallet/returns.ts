@@ -118,8 +118,7 @@ export async function finishReturn(
     // The ledger decides no return of a removed bank, so its tokens are lost and nothing is sent.
     if (!home.members.hasEnded('bank', bank)) refunded = await sendReturn(context, bank, entry)
   } catch (error) {
-    const mayHaveUsed = round < roundsMax && toMupibError(error).code === 'conflict'
-    const smaller = mayHaveUsed && (await recovery.shrinkReturn(entry, epoch))
+    const smaller = round < roundsMax && (await recovery.shrinkReturn(entry, epoch, toMupibError(error)))
     if (!smaller) throw error
     return smaller.refunded === undefined ? finishReturn(context, recovery, smaller, round + 1) : smaller
   }

@@ -11,8 +11,8 @@
 //    If the auditor was removed, nobody can present the payment any more, and its tokens go back to the bank. They
 //    never become free, not even after the checks of U6.
 // U5 Tokens on their way back to the bank never become free again. The bank's answer removes them. If it refuses
-//    a return because some were used, the others go back in a new one. Only those that the auditor has in a payment
-//    become unchecked instead. The store then counts as an old copy, unless only a former bank says so.
+//    a return because some were used or damaged, the others go back in a new one. Only those that the auditor has in a
+//    payment become unchecked instead. After a use, the store counts as an old copy, unless only a former bank reports it.
 // U6 A restored wallet, or one whose store is an old copy, pays with no token until auditor and bank have both said
 //    that they know of no use of it. Their answers count only once every payment signed before the restore is past
 //    its deadline. The same holds for tokens that become free or arrive through a payment or order begun before the

@@ -78,8 +78,7 @@ export class UnfitTokens {
     const { home, state } = this.#context
     const open = this.#openReturns(token => isUnsigned(home, token))
     const outcomes = await this.#recovery.resume(open.filter(entry => state.bankOf(entry) === home.own.bank))
-    // The bank knows no such token if a backup had a damaged signature. That return never ends, and must not stop top-ups.
-    for (const { problem } of outcomes) if (problem && problem.code !== 'not_found') throw problem
+    for (const { problem } of outcomes) if (problem) throw problem
     return outcomes.length > 0
   }
 

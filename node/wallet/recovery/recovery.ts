@@ -72,8 +72,8 @@ export class Recovery implements RecoveryHooks {
     this.#storeCheck = undefined
   }
 
-  shrinkReturn(entry: ReturnEntry, epoch: KeyEpoch): Promise<ReturnEntry | undefined> {
-    return shrinkReturn(this.#context, entry, epoch)
+  shrinkReturn(entry: ReturnEntry, epoch: KeyEpoch, refusal: MupibError): Promise<ReturnEntry | undefined> {
+    return shrinkReturn(this.#context, entry, epoch, refusal)
   }
 
   resume(entries: readonly Entry[]): Promise<Outcome[]> {

@@ -38,7 +38,7 @@ import type { LooseToken } from '../../../proto/token.ts'
 import { partsOf } from '../../common/runtime/parts.ts'
 import type { WalletContext } from '../context.ts'
 import { type OwnToken, tokenName } from '../rules.ts'
-import { checkBankServes, issuerOf } from '../state.ts'
+import { checkBankServes, issuerOf, isUnsigned } from '../state.ts'
 import type { Restoration } from '../store.ts'
 
 /** The most tokens that one request asks about. */
@@ -93,8 +93,8 @@ export async function dropUsed(context: WalletContext): Promise<void> {
 
 /**
  * Asks about all unchecked tokens, frees the unused ones, and writes off the used ones. Returns those that seem unused
- * but must go back to the bank, because a removed auditor may have used them. Throws `too_early` while a payment from
- * before the restore can still be presented, and if a party does not answer.
+ * but must go back to the bank, because a removed auditor may have used them, or their signatures fail. Throws
+ * `too_early` while a payment from before the restore can still be presented, and if a party does not answer.
  */
 export async function checkRestored(context: WalletContext, { restoredAt }: Restoration): Promise<OwnToken[]> {
   const { home, state } = context
@@ -132,12 +132,14 @@ export async function checkRestored(context: WalletContext, { restoredAt }: Rest
   const unused = unchecked.filter(
     (token, at) => atBank[at] === 'unknown' && atAuditor[at] === 'unknown' && state.isUnchanged(token),
   )
-  const free = unused.filter(token => !stranded.has(tokenName(token)))
+  // The ledger would charge the user for paying with a token that was damaged in the backup.
+  const unfit = new Set(unused.filter(token => stranded.has(tokenName(token)) || isUnsigned(home, token)))
+  const free = unused.filter(token => !unfit.has(token))
   if (free.length + used.length > 0)
     await state.apply({ type: 'check', free, used }, state.store.putWriteOff({ ...epoch, tokens: used, auditors }))
   if (atAuditor.some((answer, at) => answer === 'unsure' && atBank[at] === 'unknown'))
     throw new MupibError('too_early', `${serving.join(' or ')} may still hear of payments that its store lacks`, {
       hint: `mupib user recover again once the auditor has run for ${Math.ceil(paymentMs / 1_000)} s without a restart, and has reached its bank`,
     })
-  return unused.filter(token => stranded.has(tokenName(token)))
+  return [...unfit]
 }
