@@ -1,6 +1,6 @@
 // The operator freezes, unfreezes, closes and reopens the account of a user or a vendor.
-// BL1 A frozen account pays for no tokens, channels or refunds, and the operator neither debits it nor pays it out. Money
-//    still comes in. The bank also still takes back what the real bank has taken back, and what the account owes.
+// BL1 A frozen account pays for no tokens, channels or refunds, and the operator can neither debit it, pay it out, nor correct
+//    its credits. Money still comes in. The bank still takes back what the real bank has taken back, and what the account owes.
 // BL2 An account can be closed only while it has nothing: no balance, tokens, channels, debts or pending payouts.
 // BL3 A closed account pays for nothing, and gets no new channel and no deposit by hand. What others send to it is still
 //    booked, and the operator can debit that or pay it out.

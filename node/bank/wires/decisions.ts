@@ -5,6 +5,7 @@
 import { MupibError } from '../../../proto/errors.ts'
 import { ibanOf } from '../../../proto/joining/iban.ts'
 import { amountText } from '../../common/party/currency.ts'
+import type { AccountId } from '../accounts/accounts.ts'
 import type { Context } from '../context.ts'
 import { noAccountError } from '../errors.ts'
 import {
@@ -60,7 +61,7 @@ const notFound = (id: string): MupibError =>
 
 /**
  * Books the next decision, and returns false if the bank has it already. The caller holds the `books` mutex. Throws
- * `not_found`, `no_account`, `conflict`, `refused`.
+ * `not_found`, `no_account`, `conflict`, `refused`, `account_frozen`.
  */
 export async function decide(context: Context, request: DecisionRequest): Promise<boolean> {
   const draft = new WireDraft(context)
@@ -238,6 +239,9 @@ async function decideWire(draft: WireDraft, { decision, isRestored }: DecisionRe
     if (!mayUndo) return false
   } else if (found.reason === 'sending_back' && action === 'send_back') return false
   else if (found.reason === 'applicant' && !isRestored && isRepeat(draft, decision)) return false
+  // BL1. A correction takes a credit, or the details of a sum, away from the accounts that have got them.
+  const undone = booking?.as === 'split' ? booking.of!.map(id => draft.store.wire(id)!) : [found]
+  if (!isRestored) for (const { account } of undone) if (account) checkNotFrozen(draft.context, account)
   draft.noteWithdrawn(found)
   const wire = { ...(await makeWait(draft, found)), decision: number }
   const amount = BigInt(wire.amount)
@@ -264,6 +268,9 @@ async function decideWire(draft: WireDraft, { decision, isRestored }: DecisionRe
   if (booking?.as === 'paid') await retryPayoutWires(draft)
   return true
 }
+
+const checkNotFrozen = ({ acts, accounts }: Context, account: AccountId): void =>
+  acts.checkNot('frozen', accounts.account(accounts.heirOf(account)))
 
 /** BW19. Refuses a decision that would pay a credit again which a report may have brought early. */
 async function checkNotEarly({ store }: WireDraft, wire: StoredWire): Promise<void> {
@@ -303,6 +310,8 @@ function assign(draft: WireDraft, wire: StoredWire, target: string, isRestored: 
   if (confirms(draft, wire, applications.referenceOf(account))) return
   if (amount > 0n) deliver(draft, wire, account)
   else {
+    // BL1. A frozen account still pays for a credit that the real bank has taken back, or a payout that has left twice.
+    if (!isRestored && !wire.isReturn && !namedIn(draft.ids, wire)) checkNotFrozen(draft.context, account)
     draft.charge('chargeback', occasionOf(wire), -amount, account)
     endWait(draft, wire, { as: 'charged', account })
   }
