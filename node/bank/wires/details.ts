@@ -101,24 +101,32 @@ function detailsFor(
   return undefined
 }
 
+/** For each day that a draft has read: its sums by amount, each as its own wire or as its details. */
+type Sums = Map<string, Map<string, [StoredWire, ...StoredWire[]][]>>
+
 /** Returns the other sums of a wire's day and amount that are booked. Details without a reference may be theirs. */
-async function bookedTwins({ store }: WireDraft, sum: StoredWire): Promise<string[]> {
-  const wires: StoredWire[] = []
-  for await (const wire of store.wiresAround(sum.date, sum.date))
-    if (wire.date === sum.date && !wire.isDetail && (wire.isSum || wire.position.includes('.')))
-      wires.push(store.wire(wire.id)!)
-  const entries = [...groupBy(wires, ({ id }) => id.split('.')[0]!)]
-  return entries.flatMap(([id, entry]) =>
-    String(sumOf(entry)) === sum.amount && !(entry[0]!.isSum && takesDetails(entry[0]!)) ? [id] : [],
-  )
+async function bookedTwins(draft: WireDraft, { date, amount }: StoredWire, sums: Sums): Promise<string[]> {
+  const entryOf = ({ id }: StoredWire): string => id.split('.')[0]!
+  if (!sums.has(date)) {
+    const wires: StoredWire[] = []
+    for await (const wire of draft.store.wiresAround(date, date))
+      if (wire.date === date && !wire.isDetail && (wire.isSum || wire.position.includes('.'))) wires.push(wire)
+    const entries = groupBy(wires, entryOf).values()
+    sums.set(
+      date,
+      groupBy(entries, entry => String(sumOf(entry))),
+    )
+  }
+  const firsts = (sums.get(date)!.get(amount) ?? []).map(([first]) => draft.wire(first.id) ?? first)
+  return firsts.filter(wire => !(wire.isSum && takesDetails(wire))).map(entryOf)
 }
 
 /** Splits a wire that waits if a notification has its details. Returns whether it did. */
-async function splitIfDetailed(draft: WireDraft, wire: StoredWire): Promise<boolean> {
+async function splitIfDetailed(draft: WireDraft, wire: StoredWire, sums: Sums): Promise<boolean> {
   const fitting = detailsFor(draft, wire)
   if (!fitting) return false
   const { key, all, found } = fitting
-  const twins = bankReferenceOf(wire) && bankReferenceOf(found.wires[0]!) ? [] : await bookedTwins(draft, wire)
+  const twins = bankReferenceOf(wire) && bankReferenceOf(found.wires[0]!) ? [] : await bookedTwins(draft, wire, sums)
   const isInDoubt = twins.length > all.filter(({ isUsed }) => isUsed).length
   draft.add(
     draft.store.putDetails(
@@ -141,7 +149,8 @@ export async function splitWaiting(context: Context, wires: readonly StoredWire[
   const detailed = waiting.filter(wire => detailsFor(draft, wire))
   if (detailed.length === 0) return waiting.length
   await draft.loadPending()
-  for (const wire of detailed) await splitIfDetailed(draft, wire)
+  const sums: Sums = new Map()
+  for (const wire of detailed) await splitIfDetailed(draft, wire, sums)
   await draft.write()
   const ids = waiting.flatMap(({ id }) =>
     draft.wire(id)?.booking?.as === 'split' ? draft.wire(id)!.booking!.of! : [id],
@@ -175,8 +184,9 @@ export async function addDetails(
   let count = 0
   for (const entry of entries) keep(draft, entry)
   const amounts = new Set(entries.map(({ wires }) => String(sumOf(wires))))
+  const sums: Sums = new Map()
   for await (const { id, amount } of draft.store.waitingAmounts())
-    if (amounts.has(amount) && (await splitIfDetailed(draft, draft.store.wire(id)!))) count += 1
+    if (amounts.has(amount) && (await splitIfDetailed(draft, draft.store.wire(id)!, sums))) count += 1
   await draft.write()
   return count
 }
