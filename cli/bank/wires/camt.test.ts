@@ -112,6 +112,30 @@ it('refuses an archive that would unpack to more than a file may have', async ()
   })
 })
 
+it('refuses an archive by the number of its files, before it lists them, and counts those of inner archives', async () => {
+  const declaring = (archive: Buffer, count: number) => {
+    archive.writeUInt32LE(count * 0x10001, archive.length - 14)
+    return archive
+  }
+  const many = declaring(zipOf({ 'a.xml': good }), 20_001)
+  const nested = zipOf({ 'a.xml': good, 'b.zip': declaring(zipOf({ 'a.xml': good }), 19_999) })
+  for (const [archive, message] of [
+    [many, '20001 files where at most 20000'],
+    [nested, '19999 files where at most 19998'],
+  ] as const)
+    expect((await dryRun(archive)).error).toMatchObject({
+      code: 'too_large',
+      message: expect.stringContaining(message),
+    })
+})
+
+it('says that no gap helps if the real bank gives no opening balance', async () => {
+  expect((await dryRun(good.replace(/<Bal>.*?<\/Bal>/, ''))).error).toMatchObject({
+    message: expect.stringContaining('no opening balance'),
+    hint: expect.stringMatching(/never have this one.*ask it for camt.053/),
+  })
+})
+
 it.for([
   ['wrong sums', camtOf([{ ...day, entries: [], closing: 1 }]), 'do not add up'],
   ['an entry in another currency', good.replace('"EUR">1.00', '"CHF">1.00'), 'entry 1 is in CHF'],

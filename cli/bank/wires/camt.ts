@@ -367,7 +367,9 @@ export function checkFaultless(file: string, statements: readonly Statement[]): 
   const faulty = statements.find(({ fault }) => fault !== undefined)
   if (faulty)
     throw new MupibError('bad_input', `${faulty.file}: statement ${faulty.head.id} cannot be booked: ${faulty.fault}`, {
-      hint: 'fetch it again from your real bank. If it stays so, leave it out: the next statement then shows a gap, which you can accept',
+      hint: /^it has no \w+ balance/.test(faulty.fault!)
+        ? 'the bank needs both balances to see that no entry is missing. If the files of your real bank never have this one, none can be booked, and accepting a gap does not help: ask it for camt.053 with the booked opening and closing balance'
+        : 'fetch it again from your real bank. If it stays so, leave it out: the next statement then shows a gap, which you can accept',
       reason: 'faulty_statement',
       file,
     })

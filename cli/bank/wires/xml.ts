@@ -16,6 +16,8 @@ import { isArchive, type Member, membersOf } from './zip.ts'
 const xmlLimits = {
   /** Enough for 100,000 entries with indentation. */
   fileBytes: 256 * 1024 * 1024,
+  /** Files and folders in an archive, together with those of the archives in it. */
+  archiveFiles: 20_000,
   /** Characters from one tag to the next. */
   textChars: 1024 * 1024,
   depth: 64,
@@ -104,7 +106,10 @@ export function startOf(source: Source): string {
 /** Returns the files in an archive; undefined if the file is none. Throws like `checkFile` and `membersOf`. */
 export const archiveIn = (file: string): Iterable<Member> | undefined =>
   isArchive(startOf(file))
-    ? membersOf({ name: file, bytes: readFileSync(file) }, { bytes: xmlLimits.fileBytes })
+    ? membersOf(
+        { name: file, bytes: readFileSync(file) },
+        { bytes: xmlLimits.fileBytes, files: xmlLimits.archiveFiles },
+      )
     : undefined
 
 /** Yields the text of a file in pieces. Throws `bad_input`, `too_large`, `permission`. */

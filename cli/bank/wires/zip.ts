@@ -14,8 +14,12 @@ const levelsMax = 3
 
 export const isArchive = (start: string): boolean => start.startsWith('PK\x03\x04')
 
-/** Yields the files of an archive. Throws `too_large` if they have over `room.bytes` together, and `bad_input`. */
-export function* membersOf({ name: file, bytes }: Member, room: { bytes: number }, level = 1): Generator<Member> {
+/** Yields the files of an archive, and takes them off `room`. Throws `too_large` if they exceed it, and `bad_input`. */
+export function* membersOf(
+  { name: file, bytes }: Member,
+  room: { bytes: number; files: number },
+  level = 1,
+): Generator<Member> {
   const hint = 'unpack it, and name the files in it'
   const refuse = (cause?: unknown): never => {
     const message = `${file} is a ZIP archive that is damaged, encrypted or packed in an unusual way`
@@ -33,7 +37,14 @@ export function* membersOf({ name: file, bytes }: Member, room: { bytes: number 
       return refuse(cause)
     }
   }
-  const entries = readable(() => new AdmZip(bytes, { noSort: true }).getEntries())
+  const archive = readable(() => new AdmZip(bytes, { noSort: true }))
+  // The library needs some kilobytes for each file that it lists, so the count that the archive declares comes first.
+  if (archive.getEntryCount() > room.files) {
+    const message = `${file} has ${archive.getEntryCount()} files where at most ${room.files} are allowed`
+    throw new MupibError('too_large', message, { hint, file })
+  }
+  room.files -= archive.getEntryCount()
+  const entries = readable(() => archive.getEntries())
   const total = (field: 'size' | 'compressedSize'): number => entries.reduce((sum, of) => sum + of.header[field], 0)
   // Files that share their bytes would have the reader inflate the whole archive once for each.
   if (level > levelsMax || total('compressedSize') > bytes.length) refuse()
