@@ -36,13 +36,17 @@ async function validator(name: string, pages: Record<string, unknown> = {}): Pro
 
 /** Opens a console for these validators, and honest ones up to four. */
 async function open(...first: string[]) {
+  const others = await Promise.all(['v1', 'v2', 'v3', 'v4'].slice(first.length).map(name => validator(name)))
+  return openOnly(...first, ...others)
+}
+
+async function openOnly(...nodes: string[]) {
   const folder = fs.mkdtempSync(join(tmpdir(), 'mupib-console-'))
   onTestFinished(() => fs.rmSync(folder, { recursive: true }))
   const genesisFile = join(folder, 'genesis.json')
   fs.writeFileSync(genesisFile, genesisToJson(genesis))
-  const others = await Promise.all(['v1', 'v2', 'v3', 'v4'].slice(first.length).map(name => validator(name)))
   const server = await openConsole({
-    validators: await validatorsOf('', [...first, ...others]),
+    validators: await validatorsOf('', nodes),
     genesisFile,
     dir: undefined,
   })
@@ -118,7 +122,7 @@ test('does not mix the blocks of a network that was made anew with those of the 
 
 test.skipIf(!chromium)(`shows a token although a validator tells nonsense for its dates${chromiumNote}`, async () => {
   const token = { state: 'unspent', value: '1', issuedAt: 'x', payBy: 'x', expiry: 'x', hash: digestOfName('a') }
-  const { browse } = await open(await validator('v1', { '/tokens/bank-1-0': token }))
+  const { browse } = await openOnly(await validator('v1', { '/tokens/bank-1-0': token }))
   await (await browse('/tokens/bank-1-0')).until(shows('an unknown time'))
 })
 
@@ -139,7 +143,7 @@ test.skipIf(!chromium)(`shows no token as spent by a certified record that lacks
     '/blocks': [{}],
     [`/records/${record}`]: { proof: answerToJson(createAnswer(genesisHash(genesis))), payments },
   })
-  await (await (await open(liar)).browse('/tokens/bank-99-0')).until(shows('did not consume bank-99-0'))
+  await (await (await openOnly(liar)).browse('/tokens/bank-99-0')).until(shows('did not consume bank-99-0'))
 })
 
 test.skipIf(!chromium)(`lets no single validator name the leader${chromiumNote}`, async () => {

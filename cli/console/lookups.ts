@@ -120,8 +120,8 @@ export function addLookups(
   asked: Asked,
   genesis: string | undefined,
 ): void {
-  const evidence = { ...asked, ...(genesis === undefined ? {} : { genesis }) }
-  api.get<Named>('/tokens/:name', ({ params: { name } }) => showToken(asked, name))
+  const withGenesis = { ...asked, ...(genesis === undefined ? {} : { genesis }) }
+  api.get<Named>('/tokens/:name', ({ params: { name } }) => showToken(withGenesis, name))
   api.get<Named>('/uses/:name', ({ params: { name } }) => usesOf(auditors, name))
   api.get<Named>('/purchases/:name', async ({ params: { name } }) => {
     const path = `/purchases/${encodeURIComponent(name)}`
@@ -138,7 +138,7 @@ export function addLookups(
   })
   api.get('/evidence', async () => {
     const gaps: string[] = []
-    return { rows: await listEvidence({ ...evidence, onGap: gap => gaps.push(gap) }), gaps }
+    return { rows: await listEvidence({ ...withGenesis, onGap: gap => gaps.push(gap) }), gaps }
   })
-  api.get<Named>('/evidence/:name', ({ params: { name } }) => showEvidence(evidence, name))
+  api.get<Named>('/evidence/:name', ({ params: { name } }) => showEvidence(withGenesis, name))
 }

@@ -58,9 +58,10 @@ it('status calls a validator silent that does not answer within seconds', async 
 })
 
 it.for([
-  ['one is silent and the other refuses', ['silent', 'not_found'], { code: 'not_found' }],
+  ['one refuses and the other stays silent', ['not_found', 'stays silent'], { code: 'not_found' }],
   ['one of four denies it', ['not_found', 'answers', 'answers', 'answers'], { name: 'honest' }],
-  ['two of four deny it', ['not_found', 'not_found', 'silent', 'answers'], { code: 'not_found' }],
+  ['two of four deny it', ['not_found', 'not_found', 'silent', 'answers'], { name: 'honest' }],
+  ['three of four deny it', ['not_found', 'not_found', 'silent', 'not_found'], { code: 'not_found' }],
   ['only the last has not pruned it', ['pruned', 'pruned', 'pruned', 'answers'], { name: 'honest' }],
   ['one denies what the others have pruned', ['pruned', 'pruned', 'pruned', 'not_found'], { code: 'pruned' }],
   ['the only one has pruned it', ['pruned'], { code: 'pruned', hint: expect.stringContaining('archive') }],
@@ -74,6 +75,7 @@ it.for([
 ] as const)('asks one validator after another: %s', async ([, kinds, expected]) => {
   const addressOf = async (kind: string): Promise<string> => {
     if (kind === 'silent') return silentFor(1_000)
+    if (kind === 'stays silent') return silentFor(5_000)
     const page = { answers: { name: 'honest' }, text: 'honest' }[kind]
     const body = JSON.stringify(page ?? { error: { code: kind, message: 'no', hint: 'remove your store' } })
     const server = createServer((_, reply) => reply.writeHead(page ? 200 : 404).end(body)).listen(0, '127.0.0.1')

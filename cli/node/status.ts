@@ -7,6 +7,7 @@ import { toMupibError } from '../../node/common/runtime/errors.ts'
 import { readConfig, statOf } from '../../node/common/runtime/files.ts'
 import { type RunInfo, readRunFile } from '../../node/common/runtime/run-file.ts'
 import { readValidatorConfig } from '../../node/validator/config.ts'
+import { faultsTolerated } from '../../proto/chain.ts'
 import { MupibError, transientCodes } from '../../proto/errors.ts'
 import { quoted } from '../terminal/advice.ts'
 
@@ -95,13 +96,17 @@ const patienceMs = 1_000
 const archiveHint = 'ask an archive, which is a validator or standby that never prunes: name it with --http'
 
 /**
- * Asks one validator after another, until `ask` has read and checked an answer. Throws the last refusal once more than
- * a third have refused or none is left, or else `unreachable`. `pruned` counts as no refusal, since any of the others
- * may be an archive, and is thrown once none is left.
+ * Asks one validator after another, until `ask` has read and checked an answer. Of n validators, f may lie and others may
+ * lag. So it throws the last refusal only once f + 1 have refused, and n − f have replied or the rest stay silent. If none is
+ * left, it throws the last refusal, or else `unreachable`. `pruned` counts as no refusal, since any of the others may be an
+ * archive, and is thrown once none is left.
  */
 export async function askValidator<T>(asked: Asked, ask: (http: string, limits: CallLimits) => Promise<T>): Promise<T> {
   const addresses = addressesOf(asked)
+  const faults = faultsTolerated(addresses.length)
   const refusals = new Map<string, unknown>()
+  const replied = new Set<string>()
+  const ending = new AbortController()
   let pruned: unknown
   const asks = addresses.map(http => async (signal: AbortSignal) => {
     try {
@@ -110,12 +115,14 @@ export async function askValidator<T>(asked: Asked, ask: (http: string, limits: 
       const { code, message } = toMupibError(error)
       if (code === 'pruned') pruned = new MupibError(code, message, { hint: archiveHint, cause: error })
       else if (!transientCodes.includes(code)) refusals.set(http, error)
+      if (code === 'pruned' || refusals.has(http)) replied.add(http)
+      if (refusals.size > faults) setTimeout(() => ending.abort(), silentMs).unref()
       // an answer as well, so that nobody waits for one that is silent
-      if (3 * refusals.size > addresses.length) return { refusal: error }
+      if (refusals.size > faults && replied.size >= addresses.length - faults) return { refusal: error }
       throw error
     }
   })
-  const first = await firstAnswer(asks, patienceMs, new AbortController().signal).catch((failed: AggregateError) => {
+  const first = await firstAnswer(asks, patienceMs, ending.signal).catch((failed: AggregateError) => {
     throw pruned ?? [...refusals.values()].at(-1) ?? failed.errors.at(-1)
   })
   if ('refusal' in first) throw first.refusal

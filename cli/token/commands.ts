@@ -46,7 +46,7 @@ function historyText(token: TokenHistory, currency: Currency | undefined): strin
     { head: 'when', cell: step => step.when },
     { head: 'detail', cell: step => step.detail },
   ])
-  return `${token.serial} is ${token.state}\n\n${steps}`
+  return `${token.serial} is ${token.state}${token.height === undefined ? '' : ` as of block ${token.height}`}\n\n${steps}`
 }
 
 const http = ['--http <address>', 'where a validator answers (default: those of --dir)'] as const

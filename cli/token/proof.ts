@@ -5,6 +5,7 @@ import { genesisFileOf } from '../../node/common/runtime/files.ts'
 import { readGenesis } from '../../node/common/runtime/network-files.ts'
 import { Epochs } from '../../proto/charter/epochs.ts'
 import { MupibError } from '../../proto/errors.ts'
+import type { Genesis } from '../../proto/genesis.ts'
 import { Members } from '../../proto/payment/members.ts'
 import { isDigest } from '../../proto/payment/payment.ts'
 import { hasSerial, placeOf } from '../../proto/payment/serial.ts'
@@ -21,7 +22,7 @@ import { parseSerial } from '../../proto/serial.ts'
 import { decodeTransactionVerdict } from '../../proto/verdict.ts'
 import { type Asked, askValidator } from '../node/status.ts'
 import { epochsAt } from '../verify/charters.ts'
-import { publishedAt } from './show.ts'
+import { publishedAt } from './published.ts'
 
 export interface ProofOptions {
   /** Digest of a token block or a return; by default of the one that consumed the token. */
@@ -33,11 +34,34 @@ export interface ProofOptions {
   readonly genesis?: string
 }
 
-async function consumerAt(http: string, serial: string, limits: CallLimits): Promise<string> {
-  const { consumed } = await publishedAt(http, serial, limits)
-  if (consumed) return consumed.record
-  throw new MupibError('not_found', `the validator at ${http} knows no use of ${serial}`, {
+export const noUseError = (http: string, serial: string): MupibError =>
+  new MupibError('not_found', `the validator at ${http} knows no use of ${serial}`, {
     hint: 'its auditor may still have it in a queue: mupib auditor flush',
+  })
+
+/** Gets the proof from one validator, and verifies it. Throws `not_found`, `bad_proof`, and like `publishedAt`. */
+export async function proofAt(
+  http: string,
+  serial: string,
+  genesis: Genesis,
+  { record, payment }: ProofOptions,
+  limits: CallLimits,
+): Promise<{ proof: unknown; bank: string; http: string }> {
+  const isNamed = hasSerial(new Members(genesis), parseSerial(serial))
+  const digest = record ?? (await publishedAt(http, serial, limits)).consumed?.record
+  if (!digest) throw noUseError(http, serial)
+  const answer = await readPage<{ proof?: unknown }>(http, `/records/${digest}`, limits)
+  const what = `the answer of ${http}`
+  const certified = proving(what, () => answerFromJson(answer.proof))
+  const epochs = epochOfAnswer(certified) === 0 ? new Epochs(genesis) : await epochsAt(http, genesis, limits)
+  return proving(what, () => {
+    const transactions = certified.transactionLeaves.map(decodeTransactionVerdict)
+    const place = placeOf(transactions, (token, of) => isNamed(token) && (!payment || of.payload === payment))
+    if (!place) throw new Error(`record ${digest} does not hold ${serial}${payment ? ' in that payment' : ''}`)
+    if (!record && !payment && !place.isConsumed) throw new Error(`record ${digest} did not consume ${serial}`)
+    const text = proofToJson(createProof(certified, epochs, place))
+    if (verifyProof(parseProof(text), epochs).record.record !== digest) throw new Error('it is about another record')
+    return { proof: JSON.parse(text), bank: transactions[place.transaction]!.tokens[place.token]!.bank, http }
   })
 }
 
@@ -55,26 +79,9 @@ export async function proveToken(
   if (payment !== undefined && !isDigest(payment))
     throw new MupibError('usage', 'a payment is named by 64 hex characters')
   const genesis = readGenesis(file ?? genesisFileOf(asked.dir))
-  const members = new Members(genesis)
   const named = parseSerial(serial)
-  const isNamed = hasSerial(members, named)
-  const { proof, bank, http } = await askValidator(asked, async (http, limits) => {
-    const digest = record ?? (await consumerAt(http, serial, limits))
-    const answer = await readPage<{ proof?: unknown }>(http, `/records/${digest}`, limits)
-    const what = `the answer of ${http}`
-    const certified = proving(what, () => answerFromJson(answer.proof))
-    const epochs = epochOfAnswer(certified) === 0 ? new Epochs(genesis) : await epochsAt(http, genesis, limits)
-    return proving(what, () => {
-      const transactions = certified.transactionLeaves.map(decodeTransactionVerdict)
-      const place = placeOf(transactions, (token, of) => isNamed(token) && (!payment || of.payload === payment))
-      if (!place) throw new Error(`record ${digest} does not hold ${serial}${payment ? ' in that payment' : ''}`)
-      if (!record && !payment && !place.isConsumed) throw new Error(`record ${digest} did not consume ${serial}`)
-      const text = proofToJson(createProof(certified, epochs, place))
-      if (verifyProof(parseProof(text), epochs).record.record !== digest) throw new Error('it is about another record')
-      return { proof: JSON.parse(text), bank: transactions[place.transaction]!.tokens[place.token]!.bank, http }
-    })
-  })
-  if (!members.bankOf(bank))
+  const { proof, bank, http } = await askValidator(asked, (at, limits) => proofAt(at, serial, genesis, options, limits))
+  if (!new Members(genesis).bankOf(bank))
     onGap(`genesis lacks the certificate ${bank} that signed the token: only ${http} says that it is ${named.bank}'s`)
   return proof
 }

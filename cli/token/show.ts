@@ -1,37 +1,17 @@
-// Collects a token's history: from any validator its publication, where it was consumed, and the verdict; from the
+// Collects a token's history: from the validators its publication, where it was consumed, and the verdict; from the
 // bank in the same directory, when it was paid for.
 import { join } from 'node:path'
-import { type CallLimits, ownService, readPage, replyBytes, silentMs } from '../../node/common/http/client.ts'
+import { type CallLimits, ownService, readPage, silentMs } from '../../node/common/http/client.ts'
 import { identityOf, runningService } from '../../node/common/party/party-home.ts'
-import { statOf } from '../../node/common/runtime/files.ts'
+import { genesisFileOf, statOf } from '../../node/common/runtime/files.ts'
+import { readGenesis } from '../../node/common/runtime/network-files.ts'
+import { faultsTolerated } from '../../proto/chain.ts'
 import { MupibError } from '../../proto/errors.ts'
-import { FieldReader } from '../../proto/field-reader.ts'
 import { parseSerial } from '../../proto/serial.ts'
 import type { TokenVerdict, TransactionVerdict } from '../../proto/verdict.ts'
-import { type Asked, askValidator } from '../node/status.ts'
-
-interface Consumed {
-  readonly record: string
-  readonly kind: string
-  readonly by: string
-  readonly user: string
-  readonly number: number
-  readonly height: number
-  readonly transaction: number
-  readonly payload: string
-}
-
-interface Published {
-  readonly serial: string
-  readonly state: string
-  readonly bank: string
-  readonly value: string
-  readonly issuedAt: string
-  readonly payBy: string
-  readonly expiry: string
-  readonly hash: string
-  readonly consumed?: Consumed
-}
+import { type Asked, addressesOf, askValidator } from '../node/status.ts'
+import { noUseError, proofAt } from './proof.ts'
+import { type Published, publishedAt } from './published.ts'
 
 /**
  * The result of `token show`. Block and verdict are there only if it was consumed, the redemption only if its bank's
@@ -44,47 +24,49 @@ export interface TokenHistory extends Published {
   readonly redemption?: { readonly time: string; readonly auditor: string; readonly record: string }
 }
 
+type AskedWithGenesis = Asked & { readonly genesis?: string | undefined }
+
 /**
  * Throws `usage` for an invalid serial, `not_found` for a token that was never published, `unreachable`. `onGap` hears
  * if the bank does not answer.
  */
-export async function showToken(asked: Asked, serial: string, onGap?: (note: string) => void): Promise<TokenHistory> {
+export async function showToken(
+  asked: AskedWithGenesis,
+  serial: string,
+  onGap?: (note: string) => void,
+): Promise<TokenHistory> {
   const { bank } = parseSerial(serial)
-  const history = await askValidator(asked, (http, limits) => historyAt(http, serial, limits))
+  const history = await agreedHistory(asked, serial)
   if (!history.consumed || asked.http !== undefined) return history
   const unknown = ({ message }: Error) => void onGap?.(`the bank did not say if the token was redeemed: ${message}`)
   const redemption = await redemptionOf(asked.dir, bank, history.consumed.record).catch(unknown)
   return { ...history, ...(redemption && { redemption }) }
 }
 
-/** Returns what one validator says of a token, and nothing that it adds. Throws `malformed`, and like `readPage`. */
-export async function publishedAt(http: string, serial: string, limits: CallLimits): Promise<Published> {
-  const path = `/tokens/${encodeURIComponent(serial)}`
-  const page = await readPage(http, path, { ...limits, replyBytesMax: replyBytes.short })
-  const fields = new FieldReader(page, `the answer of ${http}`, 'malformed')
-  return {
-    serial,
-    state: fields.oneOf('state', ['unspent', 'consumed', 'expired']),
-    bank: parseSerial(serial).bank,
-    value: fields.text('value'),
-    issuedAt: fields.text('issuedAt'),
-    payBy: fields.text('payBy'),
-    expiry: fields.text('expiry'),
-    hash: fields.hex('hash', 32),
-    ...(fields.has('consumed') && { consumed: readConsumed(fields.object('consumed')) }),
-  }
+/**
+ * Any validator may lag or lie, so of several, one that proves a use wins. Otherwise the token is unused up to the highest
+ * block that more than the tolerated faults have reached.
+ */
+async function agreedHistory(asked: AskedWithGenesis, serial: string): Promise<TokenHistory> {
+  const { length: validators } = addressesOf(asked)
+  // A console that has only addresses has no genesis, and so can verify nothing.
+  const file = asked.genesis ?? (asked.nodes ? undefined : genesisFileOf(asked.dir))
+  const genesis = validators > 1 && file !== undefined && readGenesis(file)
+  const unused = new Map<string, Published>()
+  return askValidator(asked, async (http, limits) => {
+    const history = await historyAt(http, serial, limits)
+    if (!history.consumed) {
+      unused.set(http, history)
+      throw noUseError(http, serial)
+    }
+    if (genesis) await proofAt(http, serial, genesis, {}, limits)
+    return history
+  }).catch(error => {
+    const agreed = [...unused.values()].sort((a, b) => (b.height ?? 0) - (a.height ?? 0))[faultsTolerated(validators)]
+    if (!agreed || error.code === 'pruned') throw error
+    return agreed
+  })
 }
-
-const readConsumed = (fields: FieldReader): Consumed => ({
-  record: fields.hex('record', 32),
-  kind: fields.text('kind'),
-  by: fields.text('by'),
-  user: fields.hex('user', 32),
-  number: fields.integer('number', 1, Number.MAX_SAFE_INTEGER),
-  height: fields.integer('height', 1, Number.MAX_SAFE_INTEGER),
-  transaction: fields.integer('transaction', 0, Number.MAX_SAFE_INTEGER),
-  payload: fields.hex('payload', 32),
-})
 
 async function historyAt(http: string, serial: string, limits: CallLimits): Promise<TokenHistory> {
   const { publication, index } = parseSerial(serial)

@@ -208,11 +208,12 @@ export function TokenView({ now, serial }: { now: Now; serial: string }) {
             </>,
           ])
         const isPaid = token.state === 'unspent' && others.some(one => one.answer === 'approved')
-        if (isPaid) steps.push(['not decided yet', 'one validator knows of no use on the ledger; that has no proof'])
+        if (isPaid)
+          steps.push(['not decided yet', 'the validators asked know of no use on the ledger; that has no proof'])
         else if (!consumed)
           steps.push([
             token.state,
-            token.state === 'expired' ? time(token.expiry) : 'one validator knows of no use; that has no proof',
+            token.state === 'expired' ? time(token.expiry) : 'the validators asked know of no use; that has no proof',
           ])
         return (
           <Card title={`Token ${serial}`} note={isPaid ? 'paid, not decided yet' : token.state}>

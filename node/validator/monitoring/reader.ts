@@ -68,6 +68,7 @@ function showToken(executor: Executor, chain: ChainStore, text: string): Record<
       expiry: isoTime(expiry),
       hash: toHex(history.hash),
       consumed,
+      height: consumed ? undefined : chain.tipHeight(),
     }
   }
   throw new MupibError('not_found', `no token ${text} was published`)
