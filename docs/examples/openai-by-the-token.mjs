@@ -23,12 +23,11 @@ const server = createServer((request, response) =>
 )
 await once(server.listen(0, '127.0.0.1'), 'listening')
 
-// The buyer gives the SDK a fetch that pays. Each retry of the SDK would be a new call, and charged.
+// The buyer gives the SDK a fetch that pays. If the SDK retries a call whose response is lost, the wallet pays once.
 const wallet = await openWallet(net.userDir('alice'))
 const openai = new OpenAI({
   baseURL: `http://127.0.0.1:${server.address().port}/v1`,
   apiKey: 'none',
-  maxRetries: 0,
   fetch: wallet.fetch({ maxPrice: '0.05EUR', tab: { deposit: '1EUR' } }),
 })
 

@@ -45,10 +45,13 @@ function routeOf<T>(name: string, value: T): Route<T> {
 
 export class Routes<T> {
   readonly #routes: readonly Route<T>[]
+  /** The methods that routes name. */
+  readonly methods: readonly string[]
 
   /** Throws `bad_input`. */
   constructor(entries: readonly (readonly [name: string, value: T])[]) {
     this.#routes = entries.map(([name, value]) => routeOf(name, value)).sort((a, b) => b.rank - a.rank)
+    this.methods = [...new Set(this.#routes.flatMap(({ method }) => method ?? []))]
   }
 
   /** Returns the value of the most specific route that one of the paths matches, or undefined. Throws `ambiguous_path`. */

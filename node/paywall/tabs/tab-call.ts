@@ -1,5 +1,5 @@
 // Serves one call on a tab: runs the handler once the till has admitted the voucher, and decides what the call costs.
-// TC1 A status from 400 on, and a failure before the response has begun, cost nothing.
+// TC1 A status from 400 on, a redirect to the same price, and a failure before the response has begun, cost nothing.
 // TC2 A fixed price is due once the response begins, or if the buyer closes the tab while the handler works.
 // TC3 With perEvent and perMiB, a call costs what has passed the gate.
 // TC4 With upTo, a call costs what its handler has charged. After an early end, the handler still has its time to charge.
@@ -7,6 +7,7 @@
 //     when that time is over. Otherwise a buyer could read an answer, and leave just before its charge.
 // TC6 A call that is charged uses up its idempotency key. A repeat costs nothing, and gets the stored response, or
 //     `response_gone` if the response was a stream, was metered or was interrupted.
+// TC7 A retry that names a charged call without a key is answered in the same way, but from memory. It runs no handler.
 //
 // Limit: A seller can charge a call on a tab, and then withhold its response.
 import type { IncomingMessage, ServerResponse } from 'node:http'
@@ -39,6 +40,8 @@ export interface TabExchange {
   /** Starts the handler, with its response held back. */
   run(info: Omit<CallInfo, 'signal'>): HeldResponse
   corsHeaders(): Record<string, string>
+  /** Whether the handler's response is a redirect to where the buyer will pay the same price. */
+  isFreeRedirect(): boolean
 }
 
 export class TabCall implements CallListener {
@@ -77,7 +80,9 @@ export class TabCall implements CallListener {
     if ('status' in admitted) return admitted
     const { call, user } = admitted
     this.#call = call
-    const key = keyOf(user, this.#demand.item, this.#exchange.key)
+    const [{ item }, { retryOf, voucher }, { recentCalls }] = [this.#demand, this.#payment, this.#seller]
+    if (retryOf !== undefined) return this.#repeat(recentCalls.response(retryOf, user, item))
+    const key = keyOf(user, item, this.#exchange.key)
     const repeat = key && (await this.#repeatOf(key))
     if (repeat) return repeat
     if (this.#hasEnded() || this.#demand.hasLeft?.()) return this.#fail(503, 'stopped', 'the call has not begun')
@@ -85,13 +90,16 @@ export class TabCall implements CallListener {
     const outcome = await this.#outcome.promise
     if ('instead' in outcome) return outcome.instead
     if (this.#phase === 'working') clearTimeout(this.#timer)
-    const isRepeatable = key && outcome.response && outcome.status < 400 && !isMetered(this.#price)
-    if (isRepeatable && this.#phase === 'working') await this.#keep(key, outcome.response)
+    const isDue = outcome.status < 400 && !this.#exchange.isFreeRedirect()
+    if (isDue && outcome.response && !isMetered(this.#price) && this.#phase === 'working') {
+      if (key) await this.#keep(key, outcome.response)
+      else recentCalls.keep(callName(voucher), user, item, outcome.response)
+    }
     if (this.#phase === 'interrupted') return undefined
     if (this.#hasEnded()) return this.#fail(503, 'stopped', 'the till has stopped')
     if (held.brokenWith)
       return this.#fail(held.brokenWith, 'unreachable', 'the seller has broken its response off, so the call is free')
-    return this.#release(call, held, outcome)
+    return this.#release(call, held, outcome, isDue)
   }
 
   async #admit(): Promise<StoredResponse | { readonly call: AdmittedCall; readonly user: string }> {
@@ -120,8 +128,13 @@ export class TabCall implements CallListener {
     endTurn?.()
     if (!earlier || earlier.isOpen)
       return this.#fail(409, 'payment_pending', 'another call with this key has not ended')
+    return this.#repeat(calls.store.response(earlier.name))
+  }
+
+  /** Ends the call free of charge, and returns the response of the earlier call that has paid for it. */
+  #repeat(stored: StoredResponse | undefined): StoredResponse {
     this.#end()
-    const [stored, report] = [calls.store.response(earlier.name), this.#header({ charged: 0n })]
+    const report = this.#header({ charged: 0n })
     if (!stored) return goneAnswer(report)
     return { ...stored, headers: { ...stored.headers, ...report, ...privateHeader(stored.headers['cache-control']) } }
   }
@@ -154,23 +167,28 @@ export class TabCall implements CallListener {
   }
 
   /** Sends the handler's response. Its header has the final charge, unless that depends on the rest of a stream. */
-  #release(call: AdmittedCall, held: HeldResponse, { status, response: whole }: Produced): StoredResponse | undefined {
+  #release(
+    call: AdmittedCall,
+    held: HeldResponse,
+    { status, response: whole }: Produced,
+    isDue: boolean,
+  ): StoredResponse | undefined {
     const { response } = this.#exchange
     const price = this.#price
-    const isCounted = status < 400 && isMetered(price) && hasBody(response, status)
+    const isCounted = isDue && isMetered(price) && hasBody(response, status)
     if (isCounted && (response.getHeader('content-encoding') ?? 'identity') !== 'identity') {
       this.#seller.warn(`${this.#demand.item}: a response with a price ${price.kind} must not be compressed`)
       return this.#fail(500, 'bad_config', 'the seller has failed; its log says why')
     }
     if (isCounted) this.#meter(String(response.getHeader('content-type')))
-    if (status < 400) call.chargeUpTo(price.kind === 'fixed' ? price.amount : (this.#charges?.sum ?? 0n))
-    const isStream = isCounted || (status < 400 && price.kind === 'upTo' && !whole)
+    if (isDue) call.chargeUpTo(price.kind === 'fixed' ? price.amount : (this.#charges?.sum ?? 0n))
+    const isStream = isCounted || (isDue && price.kind === 'upTo' && !whole)
     if (!isStream) this.#endWhole(status)
     else if (response.destroyed) this.#end(true)
     else this.#phase = 'streaming'
     const caching = privateHeader(response.getHeader('cache-control'))['cache-control']!
     held.release({
-      ...this.#header(isStream ? {} : { charged: call.charged }, status >= 400),
+      ...this.#header(isStream ? {} : { charged: call.charged }, !isDue),
       // A proxy that compresses or collects a stream would keep the buyer from reading, and so from paying on or stopping.
       ...(isStream && { 'x-accel-buffering': 'no' }),
       'cache-control': isCounted ? `${caching}, no-transform` : caching,

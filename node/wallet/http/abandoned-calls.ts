@@ -5,7 +5,7 @@ import type { KeyedCall, UnansweredCall, WalletStore } from '../store.ts'
 import type { RepeatableRequest } from './repeatable-request.ts'
 
 /** How long an abandoned call waits for its retry while the wallet stays open, in milliseconds. */
-const keptMs = 60_000
+export const keptMs = 60_000
 /** How long after its payment's deadline a call waits for the next program that opens the wallet. */
 export const storedMs = 600_000
 

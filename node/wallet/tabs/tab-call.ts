@@ -153,6 +153,16 @@ export class BuyerCall {
     return this.#inquiry
   }
 
+  /**
+   * Waits until the till has ended the call, and returns whether it has charged it. A till that has restarted or closed the
+   * tab no longer knows, which counts as no charge. Throws like `tell`, and `timeout`.
+   */
+  async isCharged(): Promise<boolean> {
+    const report = (await this.inquire()) ?? (await this.tell('end'))
+    if (report.isOpen) throw new MupibError('timeout', `${this.tab.vendor} is still working on an equal request`)
+    return (report.charged ?? 0n) > 0n
+  }
+
   async #finalReport(): Promise<TabReport | undefined> {
     const backoff = createBackoff({ firstMs: 250, capMs: 10_000 })
     while (this.tab.calls.has(this.#reservation) && Date.now() < this.tab.terms.expiry) {

@@ -1,5 +1,6 @@
 // Pays for a request through a tab. It remembers prices, so that later calls need no 402 first. It signs another voucher
-// for a request only if the seller has refused the last one, and never after a lost response.
+// for a request only if the seller has refused the last one, and never after a lost response. If the caller then retries, the
+// wallet asks the till what the lost call has cost. If it was charged, the retry asks for its response (TC7).
 //
 // With `coversSiblings`, a remembered price also holds for the paths beside it. Behind a proxy that rewrites URLs, the
 // wallet needs the 402 each time.
@@ -13,11 +14,13 @@ import { readReportHeader, readTabTerms, voucherHeader } from '../../../proto/ta
 import { decodeHeader, headerNames, readDemand } from '../../../proto/x402/headers.ts'
 import { takesIdentifier, withIdentifier } from '../../../proto/x402/identifier.ts'
 import { currencyOf } from '../../common/party/currency.ts'
+import { unlessAborted } from '../../common/runtime/interrupt.ts'
 import { createLru } from '../../common/runtime/lru.ts'
 import { discard } from '../http/paid-answer.ts'
 import type { RepeatableRequest } from '../http/repeatable-request.ts'
 import type { WalletCore } from '../wallet.ts'
 import type { TabLimits } from './limits.ts'
+import { LostCalls } from './lost-calls.ts'
 import { paidStream } from './paid-stream.ts'
 import type { BuyerCall } from './tab-call.ts'
 import type { Quote } from './wallet-tabs.ts'
@@ -70,6 +73,7 @@ export function checkNeedsNoTab({ home }: WalletCore, request: RepeatableRequest
 export class TabFetch {
   readonly #wallet: WalletCore
   readonly #prices = createLru<string, Quote>(pricesMax)
+  readonly #lost = new LostCalls()
 
   constructor(wallet: WalletCore) {
     this.#wallet = wallet
@@ -77,12 +81,29 @@ export class TabFetch {
 
   /** Throws if only a tab could pay and none can, and `unreachable` for a call that may be charged. */
   async fetch(request: RepeatableRequest, limits: TabLimits, allowsPlainHttp: boolean): Promise<TabFetched> {
+    const lost = this.#lost.take(request)
+    if (!lost) return this.#fetch(request, limits, allowsPlainHttp)
+    const repeated = await this.#lost.watch(request, lost, async () => {
+      const isCharged = await unlessAborted(request.signal ?? new AbortController().signal, lost.isCharged())
+      return isCharged && this.#fetch(request, limits, allowsPlainHttp, lost)
+    })
+    return repeated || this.#fetch(request, limits, allowsPlainHttp)
+  }
+
+  /** With `paid`, asks for the response of that call, and lets nothing pay again. */
+  async #fetch(
+    request: RepeatableRequest,
+    limits: TabLimits,
+    allowsPlainHttp: boolean,
+    paid?: BuyerCall,
+  ): Promise<TabFetched> {
     let begun = await this.#beginRemembered(request, limits, allowsPlainHttp)
     let response = begun ? undefined : await request.send()
     for (let vouchers = 1; ; vouchers++) {
-      const next = begun ?? (await this.#beginAsked(request, response!, limits, allowsPlainHttp))
+      const next = begun ?? (await this.#beginAsked(request, response!, limits, allowsPlainHttp, paid))
       if ('response' in next) return next
-      const sent = await this.#send(request, next)
+      const send = () => this.#send(request, next, paid)
+      const sent = await (paid ? send() : this.#lost.watch(request, next.call, send))
       if (!sent.refusal) return { response: sent.response, call: next.call }
       if (vouchers === vouchersMax) {
         await discard(sent.response)
@@ -119,17 +140,19 @@ export class TabFetch {
     response: Response,
     limits: TabLimits,
     allowsPlainHttp: boolean,
+    paid: BuyerCall | undefined,
   ): Promise<Begun | TabFetched> {
     const { network } = this.#wallet.home
     const required = response.status === 402 ? response.headers.get(headerNames.required) : null
     const terms = required === null ? undefined : readTabTerms(required, network)
     if (!terms) {
       this.#forget(request)
+      if (paid && response.status >= 400) this.#lost.keep(request, paid)
       return { response }
     }
     await discard(response)
     const url = request.urlToPay(response, allowsPlainHttp)
-    const takesTokens = readDemand(required!, network) !== undefined
+    const takesTokens = !paid && readDemand(required!, network) !== undefined
     try {
       const tabs = await this.#wallet.tabs()
       const quote = await tabs.quote(terms, url)
@@ -154,12 +177,17 @@ export class TabFetch {
     for (const key of keysOf(request)) this.#prices.delete(key)
   }
 
-  async #send(request: RepeatableRequest, begun: Begun): Promise<{ response: Response; refusal?: string | undefined }> {
+  async #send(
+    request: RepeatableRequest,
+    begun: Begun,
+    paid: BuyerCall | undefined,
+  ): Promise<{ response: Response; refusal?: string | undefined }> {
     const { call, quote, url, item } = begun
     let response: Response
     try {
       const [voucher, extensions] = [await call.voucher(item), withIdentifier(undefined, request.identifier)]
-      response = await request.sendPaid(url, voucherHeader(this.#wallet.home.network, quote, voucher, extensions))
+      const header = voucherHeader(this.#wallet.home.network, quote, voucher, extensions, paid?.name)
+      response = await request.sendPaid(url, header)
     } catch (error) {
       // Until the server answers again, requests go without a voucher. Each lost one holds credit.
       if (!request.signal?.aborted) this.#forget(request)
@@ -183,6 +211,7 @@ export class TabFetch {
     if (isMetered(call.price) && response.status < 400) call.end(0n)
     if (response.status < 400 || response.status > 599) return { response }
     // A gateway has failed in the paywall's place, so the call may be charged.
+    if (paid || response.status >= 500) this.#lost.keep(request, paid ?? call)
     const failed = Object.defineProperty(new Response(response.body, response), 'url', { value: response.url })
     failed.headers.set(retryHeader, 'false')
     return { response: failed }
@@ -211,7 +240,7 @@ const isUnsent = ({ cause }: MupibError): boolean =>
 
 const mayBeCharged = (call: BuyerCall, message: string, cause?: unknown): MupibError =>
   new MupibError('unreachable', message, {
-    hint: 'the call may be charged; on a tab, a repeat without an idempotency key is a new call',
+    hint: 'the call may be charged; a repeat is paid only once with an idempotency key, or from this process within a minute',
     payment: call.name,
     cause,
   })

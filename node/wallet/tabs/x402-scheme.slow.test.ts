@@ -46,11 +46,11 @@ it('opens no tab for a price that it cannot follow, one above its limit, or a se
 }, 120_000)
 
 it('pays once for a redirect between two priced paths, and does not take the seller for a cheat', async () => {
-  const bar = await Bar.start(world, { '/*': 1 }, { tabs: true })
-  bar.handler = ({ url }, response) => response.writeHead(url === '/a' ? 301 : 200, { location: '/a/' }).end()
+  const bar = await Bar.start(world, { '/a': 1, '/b': 1 }, { tabs: true })
+  bar.handler = ({ url }, response) => response.writeHead(url === '/a' ? 301 : 200, { location: '/b' }).end()
   const pay = x402Fetch(bar)
   expect([(await pay('/a')).status, bar.runs]).toEqual([402, 1])
   expect(await (await bar.core.tabs()).list()).toMatchObject([{ spent: 1_000_000n }])
   expect(await bar.wallet.closeTabs()).toMatchObject([{ paid: 1 }])
-  expect((await pay('/a/')).status).toBe(200)
+  expect((await pay('/b')).status).toBe(200)
 }, 120_000)

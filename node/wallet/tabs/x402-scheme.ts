@@ -39,7 +39,7 @@ function originsOf(sellers: TabSchemeOptions['sellers'] | undefined): string[] {
  *
  * Call only the servers in `sellers` with such a client. It does not tell a scheme which server has answered, so any
  * other server could pass a listed seller's 402 on, and use the voucher itself. The client also follows a redirect with
- * the same voucher. If that leads to another priced path, the first is paid once, and you get the 402 of the second.
+ * the same voucher. If that leads to another priced path, the first is paid at most once, and you get the 402 of the second.
  * @example
  * const scheme = tabScheme(wallet, { sellers: 'https://api.example.com', maxPrice: 5, tab: { deposit: '5EUR' } })
  * const client = x402Client.fromConfig({

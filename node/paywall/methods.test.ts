@@ -1,0 +1,98 @@
+// The servers here ignore the method, as file servers do.
+import { createServer, request as send } from 'node:http'
+import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { paywall } from './paywall.ts'
+import { proxyTo, upstreamOf } from './proxy.ts'
+import { Shop, summaryOf } from './testing/shop.ts'
+
+let shop
+let till
+beforeAll(async () => {
+  shop = await Shop.start(20)
+  till = (await shop.till('kiosk')).till
+})
+afterAll(() => shop.world.close())
+
+const prices = {
+  'GET /api/*': 2,
+  'GET /api/sample': 0,
+  'POST /api/feedback': 0,
+  'POST /ask': () => 1,
+  'DELETE /ask': 3,
+  'GET /feed': { perEvent: 1 },
+}
+const page = 'https://app.example'
+
+function handler({ url }, response) {
+  response.writeHead(200, { 'access-control-allow-origin': page, link: '</secret>' })
+  if (url === '/feed') response.write('the goods, without an end')
+  else response.end('the goods')
+}
+
+const servers = {
+  middleware: async wall => (request, response) => wall(request, response, () => handler(request, response)),
+  proxy: async wall => proxyTo(upstreamOf(await shop.listen(handler)), wall, () => {}),
+}
+
+describe.each(Object.keys(servers))('the %s', kind => {
+  let url
+  beforeAll(async () => {
+    url = await shop.listen(await servers[kind](paywall(till, prices)))
+  })
+
+  it.each([
+    ['POST', '/api/report', 'GET, HEAD'],
+    ['OPTIONS', '/API//report/', 'GET, HEAD'],
+    ['PUT', '/api/feedback', 'GET, HEAD, POST'],
+    ['PATCH', '/ask', 'GET, HEAD, POST, DELETE'],
+    ['POST', '/feed', 'GET, HEAD'],
+  ])('refuses %s %s, which has a price for another method', async (method, path, allowed) => {
+    const response = await fetch(url + path, { method })
+    expect([response.status, (await response.json()).error.code]).toEqual([405, 'method_not_allowed'])
+    expect(response.headers.get('allow').split(', ').sort()).toEqual(allowed.split(', ').sort())
+  })
+
+  it.each([
+    ['GET', '/ask', 200],
+    ['HEAD', '/ask', 200],
+    ['POST', '/api/feedback', 200],
+    ['POST', '/api/sample', 200],
+    ['POST', '/other', 200],
+    ['HEAD', '/api/report', 402],
+    ['POST', '/api;v=1/report', 400],
+  ])('answers %s %s with %i', async (method, path, status) => {
+    expect((await fetch(url + path, { method })).status).toBe(status)
+  })
+
+  it.each(['x-http-method-override', 'x-http-method', 'x-method-override'])(
+    'refuses %s if it leads to another price',
+    async name => {
+      const statusOf = async (method, path, named) =>
+        (await fetch(url + path, { method, headers: { [name]: named } })).status
+      expect(await statusOf('POST', '/api/feedback', 'get')).toBe(405)
+      expect(await statusOf('POST', '/ask', 'POST, DELETE')).toBe(405)
+      expect(await statusOf('GET', '/ask', 'POST')).toBe(405)
+      expect(await statusOf('POST', '/other', 'GET')).toBe(200)
+      expect(summaryOf(await shop.pay(`${url}/ask`, { method: 'POST', headers: { [name]: 'POST' } }))).toBe('200 paid')
+    },
+  )
+
+  it.each(['/api/report', '/feed'])(
+    "passes on only the CORS of the server's answer to a preflight of %s",
+    async path => {
+      const headers = { origin: page, 'access-control-request-method': 'GET' }
+      const response = await fetch(url + path, { method: 'OPTIONS', headers })
+      const seen = ['access-control-allow-origin', 'link'].map(name => response.headers.get(name))
+      expect([response.status, ...seen, await response.text()]).toEqual([200, page, null, ''])
+    },
+  )
+})
+
+it('refuses an upgrade with another method on a path with a price', async () => {
+  const server = createServer(await servers.middleware(paywall(till, prices)))
+  server.on('upgrade', (_, socket) => socket.end('HTTP/1.1 200 OK\r\ncontent-length: 0\r\n\r\n'))
+  const url = await shop.listen(server)
+  const options = { method: 'POST', headers: { connection: 'upgrade', upgrade: 'websocket' } }
+  const response = await new Promise(resolve => send(`${url}/api/report`, options, resolve).end())
+  expect(response.resume().statusCode).toBe(403)
+})
