@@ -29,7 +29,7 @@ async function among(nodes: readonly (string | number)[]) {
     return { ...tokenPage(record), payments, proof: kind === 'proves' ? proof : null }
   })
   onTestFinished(() => asked.mockRestore())
-  return { dir, nodes: nodes.map((_, at) => String(at)) }
+  return { dir, genesis: join(dir, 'genesis.json'), nodes: nodes.map((_, at) => String(at)) }
 }
 
 it.for([
