@@ -122,7 +122,9 @@ it.each([diskFull, new MupibError('rate_limited', 'busy')])(
     const http = world.urlOf('bank')
     writeRunFile(join(dir, 'bank', 'run.json'), { pid: process.pid, startedAt: '', peerId: '', multiaddrs: [], http })
     vi.spyOn(Bank.prototype, 'deposit').mockRejectedValue(failure)
-    expect((await run('bank', 'deposit', 'alice', '5', '--dir', dir)).errors).toMatch(/--reference [0-9a-f-]{36}/)
+    expect((await run('bank', 'deposit', 'alice', '5', '--dir', dir)).errors).toMatch(
+      /moved as \\"[0-9a-f]{32}.*repeat the same command/,
+    )
   },
 )
 

@@ -14,7 +14,6 @@ import { bytesOfHex, toHex } from '../../proto/bytes.ts'
 import { certificateToPem } from '../../proto/certificates.ts'
 import { groupFromJson } from '../../proto/payment/payment.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
-import { createProgram } from '../main.ts'
 import { run as runHere } from '../testing/in-process.ts'
 import { certificateOf } from './arguments.ts'
 import { writeLastStatement } from './last-statement.ts'
@@ -120,21 +119,6 @@ it('an operator opens accounts, takes deposits, issues, redeems and reads the bo
   }
 }, 120_000)
 
-it('bank issue names each order itself, so that the service knows it when it is sent again', async () => {
-  const issue = vi.fn().mockRejectedValue(new Error('no answer'))
-  const bank = vi.spyOn(lazy, 'withBank').mockImplementation((_, work) => work({ issue } as never))
-  onTestFinished(() => bank.mockRestore())
-  const args = ['bank', 'issue', 'ab'.repeat(32), '--count', '1']
-  for (const more of [[], [], ['--order', 'chosen']]) {
-    const commands = await createProgram('bank')
-    await expect(commands.parseAsync([...args, ...more], { from: 'user' })).rejects.toThrow('no answer')
-  }
-  const orders = issue.mock.calls.map(([{ order }]) => order)
-  const drawn = expect.stringMatching(/^[0-9a-f]{32}$/)
-  expect(orders).toEqual([drawn, drawn, 'chosen'])
-  expect(orders[0]).not.toBe(orders[1])
-})
-
 it('bank books names what does not hold, and exits with 1', async () => {
   const check = { sum: '3', holds: false, faults: ['one fault', 'another'] }
   const stolen = { publications: [6], amount: '40' }
@@ -173,14 +157,14 @@ it('reads the books without validators, and books cash unless a recovery has not
   await bank.close()
   await net.validators[0]!.stop()
   expect(whileOpen).toBe('store_locked')
-  expect(await offline('debit', 'alice', '11')).toBe('insufficient_funds')
-  expect(await offline('debit', 'alice', '7')).toMatchObject({ balance: '3' })
-  expect(await offline('accounts')).toMatchObject([{ name: 'alice', balance: '3' }])
-  expect(await offline('statement', 'alice')).toMatchObject({ rows: [{ amount: '10' }, { amount: '-7' }] })
-  expect(await offline('books')).toMatchObject({ own: { cash: '-3' }, check: { holds: true } })
-  expect(await offline('deposit', 'alice', '1')).toMatchObject({ balance: '4' })
+  expect(await offline('debit', 'alice', '7')).toBe('refused')
+  expect(await offline('deposit', 'alice', '7')).toMatchObject({ balance: '17' })
+  expect(await offline('accounts')).toMatchObject([{ name: 'alice', balance: '17' }])
+  expect(await offline('statement', 'alice')).toMatchObject({ rows: [{ amount: '10' }, { amount: '7' }] })
+  expect(await offline('books')).toMatchObject({ own: { cash: '-17' }, check: { holds: true } })
+  expect(await offline('deposit', 'alice', '1')).toMatchObject({ balance: '18' })
   await withStore(bank.home, context => context.write([context.tokens.putRecovering(true)]))
-  expect(await offline('debit', 'alice', '1')).toBe('store_behind')
+  expect(await offline('deposit', 'alice', '1')).toBe('store_behind')
   await expect(writeLastStatement(net.dir, 'auditor', net.dir)).rejects.toMatchObject({ code: 'store_behind' })
-  expect(await offline('accounts')).toMatchObject([{ balance: '4' }])
+  expect(await offline('accounts')).toMatchObject([{ balance: '18' }])
 })

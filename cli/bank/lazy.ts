@@ -18,7 +18,10 @@ export const withBooks: typeof operations.withBooks = async (output, options, wo
   (await import('../../node/bank/api/operations.ts')).withBooks(output, options, work).catch(sayIfBehind)
 
 /** The option of the commands that use `withBooks`. */
-export const offline = [
+export const offline: readonly [string, string] = [
   '--offline',
   'if no bank runs, do without the validators, as after its removal; a booking is not noted yet, and an old copy of the store goes unnoticed',
-] as const
+]
+
+/** The same option of the commands that use `withBooksToPay`. */
+export const offlineToPay = ['--offline', 'for a bank that was removed, which the validators no longer answer'] as const

@@ -4,9 +4,10 @@ import { hasLapsed } from '../../node/common/channel/limits.ts'
 import type { Reputation } from '../../node/common/channel/relays.ts'
 import { silentMs } from '../../node/common/http/client.ts'
 import { type Calls, remoteCalls } from '../../node/common/http/operation.ts'
-import { identityOf, runningService } from '../../node/common/party/party-home.ts'
+import { channelsFolder, checkStoreIsThere, identityOf, runningService } from '../../node/common/party/party-home.ts'
 import { renewIfDue } from '../../node/common/party/renewal.ts'
 import { toMupibError } from '../../node/common/runtime/errors.ts'
+import { statOf } from '../../node/common/runtime/files.ts'
 import { interruptible, unlessAborted } from '../../node/common/runtime/interrupt.ts'
 import { atMost } from '../../node/common/runtime/timers.ts'
 import type { VendorChannelShown } from '../../node/till/channels/streams.ts'
@@ -45,6 +46,7 @@ export function withChannels<T>(
     const ending = new AbortController()
     const signal = AbortSignal.any([ending.signal, interrupted])
     const home = openWalletHome(dir, user)
+    if (!statOf(channelsFolder(home))) checkStoreIsThere(home, 'for a new wallet, mupib user recover creates the store')
     await renewIfDue(home)
     const channels = await WalletChannels.open(home, signal, step).catch(inUse)
     try {

@@ -156,7 +156,7 @@ describe('a stopped network of 4c72fac', () => {
           await succeed('user', 'pay', '--vendor', 'vendor-1', '--item', 'tea', '--price', '5', ...wallet),
         ).toMatchObject({ state: 'delivered' })
       }
-      await inNet('channel', 'open', '--vendor', 'vendor-2', '--payments', '5', '--user', 'carol')
+      await inNet('channel', 'open', '--vendor', 'vendor-2', '--payments', '5', '--user', 'carol', '--yes')
       await inNet('auditor', 'flush')
       expect((await inNet('bank', 'books')).check).toMatchObject({ holds: true })
       await succeed(

@@ -83,7 +83,7 @@ it('a user buys from a vendor at the command line, with processes that come and 
   world.address('kiosk', readRunFile(path.join(vendor, 'run.json'))!.http)
   const buy = (...more: string[]): Promise<Result> =>
     run('user', 'pay', '--vendor', 'kiosk', '--item', 'newspaper', '--dir', made.folder, ...more)
-  const paid = json(await buy())
+  const paid = json(await buy('--yes'))
   expect(paid).toMatchObject({
     state: 'delivered',
     price: '5',
@@ -250,7 +250,7 @@ it('pay and return say how it went, also by their exit codes', async () => {
     const { exitCode, output, errors } = await run('user', ...args, '--no-json', ...whose)
     return `${exitCode} ${output}${errors}`
   }
-  const pay = () => user('pay', '--vendor', 'kiosk', '--item', 'tea')
+  const pay = () => user('pay', '--vendor', 'kiosk', '--item', 'tea', '--yes')
   expect(await pay()).toBe('0 delivered: tea for 1 from kiosk\n')
   auditor.script = () => 'declined'
   expect(await pay()).toMatch(/^1 rejected: tea .* \(invalid_tokens\); the tokens are free again/)

@@ -39,7 +39,7 @@ const missed = { everyMs: 5_000, waitMs: 2_000, lateMs: 600_000 }
 const pageBytesMax = 256 * 1_024
 
 /** Gives a request for an amount a random reference if it has none. Throws `bad_input`. */
-export function withReference({ amount, reference }: RefundRequest): RefundRequest {
+function withReference({ amount, reference }: RefundRequest): RefundRequest {
   const request = {
     amount,
     reference: reference ?? (amount === undefined ? undefined : randomBytes(8).toString('hex')),

@@ -16,7 +16,7 @@ import type { Database } from '../common/storage/database.ts'
 import { openLevelDatabase } from '../common/storage/level-database.ts'
 import type { WalletContext } from './context.ts'
 import { Counterparties } from './counterparties.ts'
-import type { Entry, PaymentEntry, ReturnEntry, Withdrawal } from './entries.ts'
+import { type Entry, isOpenEntry, type PaymentEntry, type ReturnEntry, type Withdrawal } from './entries.ts'
 import { EntryRunner, type Outcome } from './entry-runner.ts'
 import { Funds } from './funds.ts'
 import type { WalletHome } from './home.ts'
@@ -113,8 +113,12 @@ export class WalletCore {
   /**
    * Pays for an item, after making change if it needs that. The payment's state says how it went. Throws only if no payment was signed, for example
    * `store_behind` if the wallet's store is an old copy.
+   * @param agree is asked about the vendor's listed price if the purchase names none, and throws to refuse it
    */
-  async pay(purchase: Purchase): Promise<Outcome<PaymentEntry>> {
+  async pay(
+    purchase: Purchase,
+    agree?: (vendor: string, price: bigint) => Promise<void>,
+  ): Promise<Outcome<PaymentEntry>> {
     checkUnexpired(this.home)
     const auditor = { role: 'auditor', name: this.home.own.auditor } as const
     const [vendor] = await Promise.all([
@@ -123,6 +127,7 @@ export class WalletCore {
     ])
     checkBankServes(this.home)
     const price = purchase.price ?? vendor.prices.get(purchase.item) ?? 0n
+    if (purchase.price === undefined && vendor.prices.has(purchase.item)) await agree?.(vendor.name, price)
     const need = { price, deadlineMs: deadlineMsOf(purchase, this.home), topUp: 0n }
     const entry = await this.#funds.pay(need, () => this.#payments.begin(purchase, vendor))
     const outcome = await this.#context.runner.run(entry, () => this.#payments.askVendor(entry, true))
@@ -160,6 +165,18 @@ export class WalletCore {
    */
   recover(mayBeOld = this.restoration !== undefined): Promise<Recovered> {
     return this.#recovery.recover(mayBeOld)
+  }
+
+  /** Continues those of these entries that are open, and returns the outcomes of all. Unlike `recover`, it waits for a vendor's answer. */
+  async finish<T extends Entry>(entries: readonly T[]): Promise<Outcome<T>[]> {
+    await this.#context.news.refresh()
+    const finish = async (entry: Entry): Promise<Outcome> => {
+      if (!isOpenEntry(entry)) return { entry, problem: undefined }
+      if (entry.kind === 'payment' && Date.now() <= entry.payment.details.deadline)
+        return this.#context.runner.run(entry, () => this.#payments.askVendor(entry, true))
+      return (await this.#recovery.resume([entry]))[0]!
+    }
+    return (await Promise.all(entries.map(finish))) as Outcome<T>[]
   }
 
   /** Asks auditor and bank about the unchecked tokens of a restored wallet (U6). */

@@ -59,7 +59,7 @@ it.skipIf(!hasHledger)(
     await restartActor(bank)
     await mupib('user withdraw --user alice --count 100')
     await mupib('user pay --user alice --vendor vendor-2 --item early --price 10')
-    await mupib('channel open --user alice --vendor vendor-1 --payments 50')
+    await mupib('channel open --user alice --vendor vendor-1 --payments 50 --yes')
     const middle = new Date().toISOString()
 
     await mupib('user pay --user alice --vendor vendor-1 --price 50 --item', hostile)

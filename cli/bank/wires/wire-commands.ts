@@ -1,7 +1,7 @@
 // The commands `bank import|unmatched|assign|send-back|iban|payout|payouts|cancel-payout`: the bank's real account.
 import { outputFile } from '../../terminal/output-paths.ts'
 import type { Command } from '../../terminal/program.ts'
-import { offline } from '../lazy.ts'
+import { offline, offlineToPay } from '../lazy.ts'
 import type { AssignOptions, DecisionOptions } from './decisions.ts'
 import type { ImportOptions } from './import.ts'
 import type { IbanOptions, PayoutOptions } from './payout.ts'
@@ -123,7 +123,7 @@ function addMoneyOut(bank: Command): void {
     .requiredOption('--out <file>', 'where to write it; keep it', outputFile)
     .option('--previous <file>', "the file of the batch before; every batch but the bank's first needs it")
     .option('--date <day>', 'when the real bank is to pay, as YYYY-MM-DD (default: the next weekday)')
-    .option(...offline)
+    .option(...offlineToPay)
     .examples('mupib bank payout --batch tuesday --out kept/tuesday.xml --previous kept/monday.xml')
     .does(async (output, options: PayoutOptions) => (await payoutModule()).payOut(output, options))
   bank

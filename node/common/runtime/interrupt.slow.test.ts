@@ -60,8 +60,8 @@ it.each([
   ['user withdraw --count 1 --user alice', 'SIGINT', /^$/],
   // nor booked before it has said which account a name stands for
   ['bank deposit alice 5', 'SIGINT', /^$/],
-  ['bank deposit KEY 5', 'SIGINT', /--reference [0-9a-f-]{36}/],
-  ['bank issue alice --count 1', 'SIGINT', /--order [0-9a-f]{32}/],
+  ['bank deposit KEY 5', 'SIGINT', /[0-9a-f]{32}.*repeat the same command/],
+  ['bank issue alice --count 1', 'SIGINT', /[0-9a-f]{32}.*repeat the same command/],
   ['backup copy --dir bank', 1, /stopped/],
   ['channel open --vendor SILENT --user alice', 1, /stopped/],
 ])('ends `%s` at Ctrl-C while nobody answers', async (command, ending, said) => {
@@ -98,7 +98,7 @@ it('says how to finish an order that is interrupted at the bank', async () => {
 it('names a deposit that the bank may still book when the wait for it is over', async () => {
   const { dir } = await networkWith(() => silentFor(120_000))
   expect((await run('bank', 'deposit', aliceKey, '5', '--dir', dir)).errors).toMatch(
-    /timeout.*--reference [0-9a-f-]{36}/,
+    /timeout.*[0-9a-f]{32}.*repeat the same command/,
   )
 })
 

@@ -41,13 +41,20 @@ export function procFields(pid: number): string[] {
  * Returns the boot and the clock tick at which a process began (proc(5)), which tell it from others with its id.
  * Undefined if the system does not say.
  */
-function birthOf(pid: number): string | undefined {
+export function birthOf(pid: number): string | undefined {
   try {
     const tick = procFields(pid)[19]
     return `${readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim()} ${tick}`
   } catch {
     return undefined
   }
+}
+
+/** Returns whether a process still runs. One that has ended does not, even if its parent has yet to collect its exit code. */
+export function isRunning(pid: number, birth: string | undefined): boolean {
+  if (!isAlive(pid)) return false
+  const present = birth && birthOf(pid)
+  return !present || (present === birth && unlessMissing(() => procFields(pid)[0]) !== 'Z')
 }
 
 type Content = Partial<RunInfo & { readonly birth: string }> | null
@@ -62,9 +69,7 @@ export function readRunFile(file: string): RunInfo | undefined {
   // a signal to 0 or below goes to a whole group of processes
   if (typeof value?.pid !== 'number' || value.pid < 1 || typeof value.http !== 'string')
     throw new MupibError('bad_config', `${file} is not what a running process writes`, { hint: 'remove it' })
-  if (!isAlive(value.pid)) return undefined
-  const birth = value.birth && birthOf(value.pid)
-  if (birth && birth !== value.birth) return undefined
+  if (!isRunning(value.pid, value.birth)) return undefined
   return {
     pid: value.pid,
     startedAt: value.startedAt ?? '',

@@ -234,7 +234,7 @@ describe.skipIf(!canRunContainers)('in namespaces', () => {
       for (const account of ['auditor', '/mupib/data/shop.pem', '/mupib/data/alice.pem'])
         await inside('bank', `bank open ${account}`)
       for (const account of ['auditor', 'alice']) await inside('bank', `bank deposit ${account} 1000`)
-      for (const command of ['withdraw --amount 20', 'pay --vendor shop --item tea']) {
+      for (const command of ['withdraw --amount 20', 'pay --vendor shop --item tea --yes']) {
         const { exitCode, errors } = await engine.run({ ...alice, args: ['user', ...command.split(' '), '--dir', '.'] })
         expect(exitCode, errors).toBe(0)
       }

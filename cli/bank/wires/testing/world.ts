@@ -1,13 +1,14 @@
 // A stopped bank with a real account, and its operator's commands, for tests.
 import * as fs from 'node:fs'
 import * as path from 'node:path'
-import { expect, onTestFinished } from 'vitest'
+import { expect, onTestFinished, vi } from 'vitest'
 import { withStore } from '../../../../node/bank/accounts/books.ts'
 import { openAccount } from '../../../../node/bank/accounts/opening.ts'
 import type { Context } from '../../../../node/bank/context.ts'
 import { openBankHome } from '../../../../node/bank/home.ts'
 import { importPart } from '../../../../node/bank/wires/imports.ts'
 import { currencyIn } from '../../../../node/common/party/currency-note.ts'
+import * as dismissal from '../../../../node/common/party/members/dismissal.ts'
 import { partyConfigFile } from '../../../../node/common/party/party-home.ts'
 import { admit, identify } from '../../../../node/testing/parties/bank.ts'
 import { foundBank } from '../../../../node/testing/parties/bank-world.ts'
@@ -32,6 +33,9 @@ export async function bankWithRealAccount(decimals = 2) {
   admit(net, await renewCertificate(certificate, { ...renewal, currency: { code: 'EUR', decimals } }), 1n)
   await until(() => currencyIn(net.dir))
   await bank.close()
+  // Commands run with --offline, with which only a removed bank pays out.
+  const removal = vi.spyOn(dismissal, 'isProvedRemoved').mockResolvedValue(true)
+  onTestFinished(() => removal.mockRestore())
 
   const { dir, store, network } = bank.home
   const file = (name: string): string => path.join(net.dir, name)

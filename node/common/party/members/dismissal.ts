@@ -68,6 +68,17 @@ async function ask(home: ActorHome, { name, role }: Member, signal: AbortSignal)
   )
 }
 
+const othersOf = ({ members, name }: ActorHome): Member[] =>
+  [...members.all('bank'), ...members.all('auditor')].filter(other => other.name !== name && !other.hasEnded)
+
+/** Returns whether the member knows the ledger's record of its own removal, or another member shows it. */
+export async function isProvedRemoved(home: ActorHome): Promise<boolean> {
+  if (home.members.hasEnded(home.role, home.name)) return true
+  const asking = othersOf(home).map(other => ask(home, other, new AbortController().signal).catch(() => undefined))
+  const records = await Promise.all(asking)
+  return records.some(record => record?.kind === 'membership' && record.action === 'end' && record.name === home.name)
+}
+
 /** Returns why a record ends this service, if it does. The code has exit status 2, after which systemd does not restart it. */
 function reasonToStop(home: ActorHome, record: Membership | Revocation, isServing: boolean): MupibError | undefined {
   const { role, name, key, members } = home
@@ -103,8 +114,7 @@ function watch(home: ActorHome, client: () => LedgerClient | undefined, signal: 
     const look = (): void => {
       const serving = client()
       if (serving && connectedValidators(serving) >= quorumOf(home.epochs.present.validators.length)) return
-      for (const other of [...home.members.all('bank'), ...home.members.all('auditor')])
-        if (other.name !== home.name && !other.hasEnded && !asked.has(other.name)) void hear(other)
+      for (const other of othersOf(home)) if (!asked.has(other.name)) void hear(other)
     }
     const timer = setInterval(look, everyMs)
     signal.addEventListener('abort', () => clearInterval(timer))
