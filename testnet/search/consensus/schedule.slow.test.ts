@@ -15,55 +15,80 @@ const run = (seed: number, search: Partial<Search> = {}): Promise<Outcome> =>
 
 const seedsFrom = (first: number, count: number): number[] => Array.from({ length: count }, (_, index) => first + index)
 
-/** What was broken, by seed. */
-async function broken(seeds: readonly number[], search: Partial<Search> = {}): Promise<string[]> {
+/** Returns why a schedule has not passed: it broke rules, or it put none to the test. */
+const problemsOf = ({ outcome, violations }: Outcome): string[] =>
+  outcome === 'unknown'
+    ? ['nothing was put to the test']
+    : violations.map(({ invariant, text }) => `${invariant} ${text}`)
+
+async function problems(seeds: readonly number[], search: Partial<Search> = {}): Promise<string[]> {
   const found: string[] = []
-  for (const seed of seeds)
-    for (const { invariant, text } of (await run(seed, search)).violations) found.push(`${seed}: ${invariant} ${text}`)
+  for (const seed of seeds) found.push(...problemsOf(await run(seed, search)).map(text => `${seed}: ${text}`))
   return found
 }
 
+/**
+ * Runs seeds from `first` on, until `count` schedules have put the rules to the test. A change of the validators can
+ * leave any seed without a final block, so the next seed takes the place of such a one.
+ */
+async function problemsFrom(first: number, count: number, search: Partial<Search> = {}): Promise<string[]> {
+  let passed = 0
+  for (const seed of seedsFrom(first, 2 * count + 2)) {
+    const result = await run(seed, search)
+    if (result.outcome === 'fail') return problemsOf(result).map(text => `${seed}: ${text}`)
+    if (result.outcome === 'pass' && ++passed === count) return []
+  }
+  return [`only ${passed} of ${count} schedules put the rules to the test`]
+}
+
+test('a schedule in which nothing becomes final before the faults end does not pass', async () => {
+  const drawn = drawScenario(1, { validators: 4, byzantine: 0 })
+  const cutShort = { ...drawn, healMs: 1, faults: [], submissions: [] }
+  expect(problemsOf(await play(1, cutShort))).toEqual(['nothing was put to the test'])
+})
+
 describe('no schedule breaks a rule', () => {
   test('with faults of all kinds, and every 97th with Ed25519 signatures', async () => {
-    expect(await broken(seedsFrom(91, 20))).toEqual([])
+    expect(await problems([97])).toEqual([])
+    expect(await problemsFrom(98, 19)).toEqual([])
   })
 
   test.for(adversaryNames)('with the adversary %s', async adversary => {
-    expect(await broken(seedsFrom(1, 3), { adversary })).toEqual([])
+    expect(await problemsFrom(1, 3, { adversary })).toEqual([])
   })
 
   test.for([1, 2, 3])('with %i validators, of which none may fail', async validators => {
-    expect(await broken(seedsFrom(54, 3), { validators: [validators] })).toEqual([])
+    expect(await problemsFrom(54, 3, { validators: [validators] })).toEqual([])
   })
 
   test('in which timeouts grow just after the faults, because of them', async () => {
-    expect(await broken([25_508, 52_451])).toEqual([])
+    expect(await problems([25_508, 52_451])).toEqual([])
   })
 
   test('in which all validators are down when the faults end, with long timeouts in their stores', async () => {
     const drawn = drawScenario(1_002_515)
     const scenario = { ...drawn, isLeftAlone: false, timing: { ...drawn.timing, idleMs: 8_000 } }
-    expect((await play(1_002_515, scenario)).violations).toEqual([])
+    expect(problemsOf(await play(1_002_515, scenario))).toEqual([])
   })
 
   test('with changes of validators, of each kind', async () => {
-    const seeds = [0, 1_000_000, 2_000_000, 3_000_000].flatMap(kind => seedsFrom(kind + 1, 4))
-    expect(await broken(seeds, { changes: true })).toEqual([])
+    for (const kind of [0, 1_000_000, 2_000_000, 3_000_000])
+      expect(await problemsFrom(kind + 1, 4, { changes: true })).toEqual([])
   })
 
   test('in which a node restarts in an ended epoch, or a standby or a re-keyed validator misses a finalization', async () => {
-    expect(await broken([477, 4319, 1_000_249, 1_000_451, 3_000_839, 3_004_849], { changes: true })).toEqual([])
+    expect(await problems([477, 4319, 1_000_249, 1_000_451, 3_000_839, 3_004_849], { changes: true })).toEqual([])
   })
 
   test('with f twins', async () => {
     // a prime step leaves no view out
     const cases = seedsFrom(0, 8).map(index => 8_191 * index)
-    expect(await broken([...cases, exhaustiveCases, exhaustiveCases + 1], { twins: true })).toEqual([])
+    expect(await problems([...cases, exhaustiveCases, exhaustiveCases + 1], { twins: true })).toEqual([])
   })
 })
 
 test('more twins than are tolerated split the chain', async () => {
-  expect((await broken([5], { twins: 2 })).join()).toContain('I1 height')
+  expect((await problems([5], { twins: 2 })).join()).toContain('I1 height')
 })
 
 describe('slow links', () => {
@@ -87,9 +112,9 @@ describe('slow links', () => {
       })),
       submissions: seedsFrom(0, 5).map(index => ({ at: 1_000 + 20_000 * index, bank: 0, nodes: [0], gossips: true })),
     }
-    const { violations, text } = await play(1, scenario)
-    expect(violations).toEqual([])
-    expect(Number(/height (\d+)/.exec(text)![1])).toBeGreaterThan(5)
+    const played = await play(1, scenario)
+    expect(problemsOf(played)).toEqual([])
+    expect(Number(/height (\d+)/.exec(played.text)![1])).toBeGreaterThan(5)
   })
 })
 
