@@ -8,9 +8,12 @@ import { MupibError } from '../../proto/errors.ts'
 import { check } from '../experiments/checkers/index.ts'
 import type { Engine, EngineRun } from '../experiments/engine.ts'
 import { actionNames, manifestSchema } from '../experiments/file/manifest.ts'
+import { problemsIn } from '../experiments/runner/endurance.ts'
 import { simulatedEngine } from '../experiments/simulated-engine.ts'
+import { givesFault } from '../experiments/support.ts'
 import { inScratch } from '../network/scratch.ts'
 import { programFile, runToEnd } from '../shared/run-program.ts'
+import { uninjectedIn } from '../testing/experiments.ts'
 import { loadSimulated } from './build.ts'
 
 const options = { folder: '', progress: () => {}, signal: new AbortController().signal }
@@ -27,11 +30,6 @@ const manifestOf = (parts: object) => manifestSchema.parse(fileOf(parts))
 
 const run = (parts: object, seed = 3): ReturnType<Engine> => simulatedEngine(manifestOf(parts), { ...options, seed })
 
-const broken = (seen: EngineRun): string[] =>
-  check(seen).flatMap(({ invariant, verdict, evidence }) =>
-    verdict === 'broken' ? [`${invariant}: ${evidence[0]}`] : [],
-  )
-
 describe('an experiment in a simulated world', () => {
   let first: EngineRun
 
@@ -44,7 +42,7 @@ describe('an experiment in a simulated world', () => {
     vi.stubEnv('TMPDIR', '/var/folders/elsewhere')
     onTestFinished(() => void vi.unstubAllEnvs())
     const [again, other] = [await run({}), await run({}, 2)]
-    expect(broken(first)).toEqual([])
+    expect(problemsIn(first)).toEqual([])
     expect(
       first.history.filter(event => event.type === 'payment' && event.outcome === 'delivered').length,
     ).toBeGreaterThan(5)
@@ -80,14 +78,15 @@ describe('an experiment in a simulated world', () => {
   )
 
   it('keeps a paused process still on a slow processor, and parts the leader from a group that names it', async () => {
-    const { history } = await run({
+    const seen = await run({
       faults: [
         { pause: { nodes: 'v1' } },
         { slowCpu: { nodes: 'v1', share: 0.9 } },
         { at: '800ms', partition: { groups: [['leader'], ['v1', 'v2', 'v3', 'v4']] } },
       ],
     })
-    const ofPaused = history.filter(event => event.type === 'final' && event.node === 'v1')
+    expect(problemsIn(seen)).toEqual([])
+    const ofPaused = seen.history.filter(event => event.type === 'final' && event.node === 'v1')
     expect(ofPaused.filter(({ at }) => at > 400 && at < 1_200)).toEqual([])
   })
 
@@ -131,8 +130,27 @@ describe('an experiment in a simulated world', () => {
   })
 })
 
-const faults: Readonly<Record<string, readonly object[]>> = {
-  links: [
+interface Case {
+  /** The experiment's file, as far as it differs from the usual one. */
+  readonly file: object
+  /** What the judge has to find, because the faults ask for it. */
+  readonly problems?: readonly string[]
+  /** Asserts what this run must show besides. */
+  shows?(seen: EngineRun): void
+}
+
+/** Begins a fault every 100 ms, and ends each after 300 ms. */
+const inTurn = (...faults: object[]): Case => ({
+  file: { faults: faults.map((fault, place) => ({ at: `${100 + 100 * place}ms`, for: '300ms', ...fault })) },
+})
+
+const having = (fields: object) => expect.objectContaining(fields)
+
+/** A bank that stays revoked does not show its books. */
+const uncounted = 'the money could not be counted'
+
+const cases: Readonly<Record<string, Case>> = {
+  'links fail': inTurn(
     { delay: { links: { of: 'v1' }, by: '50ms', jitter: '20ms' } },
     { throttle: { kilobytesPerSecond: 10 } },
     { loss: { rate: 0.1 } },
@@ -140,197 +158,223 @@ const faults: Readonly<Record<string, readonly object[]>> = {
     { halfOpen: { links: { of: 'v2' } } },
     { flap: { links: { of: 'v3' }, down: '50ms', up: '50ms' } },
     { cut: { from: 'v1', to: ['v2', 'v3'] } },
-  ],
-  calls: [{ lostCalls: { nodes: ['auditor', 'vendor-1'], rate: 0.2 } }, { slowCalls: { nodes: 'bank', by: '200ms' } }],
-  partitions: [
+  ),
+  'calls are lost or late': inTurn(
+    { lostCalls: { nodes: ['auditor', 'vendor-1'], rate: 0.2 } },
+    { slowCalls: { nodes: 'bank', by: '200ms' } },
+  ),
+  'validators are partitioned': inTurn(
     { partition: { groups: [['v1', 'v2'], ['v3']] } },
     { isolate: { nodes: 'leader' } },
     { bridge: { via: 'v1', sides: [['v2'], ['v3', 'v4']] } },
     { followLeader: { every: '100ms' } },
-  ],
-  processes: [
+  ),
+  'processes fail': inTurn(
     { kill: { nodes: ['v1', 'bank', 'auditor', 'vendor-1'] } },
     { killAtBoundary: { nodes: 'v2' } },
     { pause: { nodes: ['v3', 'vendor-2'] } },
     { restart: { nodes: 'v4' } },
     { slowCpu: { nodes: 'v3' } },
-  ],
-  disks: [{ powerLoss: { nodes: 'all' } }, { diskFull: { nodes: 'v2' } }, { ioError: { nodes: 'v3' } }],
-  'slow disks': [{ slowDisk: { nodes: 'all', by: '100ms' } }],
-  stores: [{ tornTail: { nodes: 'v1' } }],
-  'flipped bits': [{ flipBit: { nodes: 'v1' } }],
-  'old stores': [{ oldSnapshot: { nodes: 'v1' } }],
-  'empty stores': [{ wipe: { nodes: 'v1', rejoin: false } }],
-  clocks: [
+  ),
+  'disks fail': inTurn({ powerLoss: { nodes: 'all' } }, { diskFull: { nodes: 'v2' } }, { ioError: { nodes: 'v3' } }),
+  'disks are slow': inTurn({ slowDisk: { nodes: 'all', by: '100ms' } }),
+  'a log is torn': inTurn({ tornTail: { nodes: 'v1' } }),
+  'a bit flips': inTurn({ flipBit: { nodes: 'v1' } }),
+  'a validator gets an old store': inTurn({ oldSnapshot: { nodes: 'v1' } }),
+  'a validator loses its store': { ...inTurn({ wipe: { nodes: 'v1', rejoin: false } }), problems: ['lost: v1'] },
+  'clocks are wrong': inTurn(
     { clockSkew: { nodes: 'v1', by: '+200ms' } },
     { clockJump: { nodes: 'v2', by: '-5s' } },
     { clockDrift: { nodes: 'v3', rate: 0.1 } },
-  ],
-  'floods and old wallets': [{ flood: { by: 'auditor', perSecond: 100 } }, { oldWallet: {} }],
-  'interrupted wallets and tills': [{ restartWallets: {} }, { hideTransfers: {} }],
-  revocations: [{ revoke: { member: 'auditor' } }],
-  'renewals and new keys': [{ renew: { member: 'auditor' } }, { admit: { member: 'bank' } }],
-}
-const given = Object.values(faults).flatMap(group => group.flatMap(Object.keys))
+  ),
+  'an auditor floods, and old wallets pay': inTurn({ flood: { by: 'auditor', perSecond: 100 } }, { oldWallet: {} }),
+  'wallets and tills are interrupted': inTurn({ restartWallets: {} }, { hideTransfers: {} }, { failWallets: {} }),
+  'the auditor is revoked': inTurn({ revoke: { member: 'auditor' } }),
+  'members get new certificates and keys': inTurn({ renew: { member: 'auditor' } }, { admit: { member: 'bank' } }),
 
-describe('every rule holds in spite of faults', () => {
-  it('tries all that there are', () => {
-    // these need another network, and have a test below, in planted-bugs.slow.test.ts or in the library of experiments
-    const elsewhere = [
-      'join',
-      'changeValidators',
-      'prune',
-      'restore',
-      'remove',
-      'restoreWallets',
-      'changeBank',
-      'changeAuditor',
-      'stealKey',
-      'emptyAccounts',
-      'bookByHand',
-      'copyStore',
-      'failWallets',
-      'replaceAuthority',
-    ]
-    const notGiven = ['littleHeap', 'noDescriptors', 'takeover']
-    expect([...given, ...elsewhere, ...notGiven].toSorted()).toEqual([...actionNames].toSorted())
-  })
+  'a cheat orders tokens from a bank with a new certificate': {
+    file: {
+      network: { validators: 1 },
+      load: { users: 2, rate: 40, stock: '100ms', cheats: { doubleSpend: 0.5 } },
+      faults: [{ renew: { member: 'bank' } }],
+      phases: { warmUp: '0s', faults: '3s', settle: '200ms' },
+    },
+  },
 
-  it('also for a cheat that orders tokens from a bank with a new certificate', async () => {
-    const load = { users: 2, rate: 40, stock: '100ms', cheats: { doubleSpend: 0.5 } }
-    expect(
-      broken(
-        await run({
-          network: { validators: 1 },
-          load,
-          faults: [{ renew: { member: 'bank' } }],
-          phases: { warmUp: '0s', faults: '3s', settle: '200ms' },
-        }),
-      ),
-    ).toEqual([])
-  })
+  'two commands of the authority overtake each other': {
+    file: {
+      network: { delay: '20ms' },
+      load: { users: 1, rate: 1, probes: 1 },
+      faults: [{ admit: { member: 'auditor' } }, { admit: { member: 'bank' } }],
+    },
+    shows({ history }) {
+      expect(history.filter(event => event.type === 'record' && event.kind === 'membership')).toHaveLength(2)
+    },
+  },
 
-  it('also when two commands of the authority overtake each other', async () => {
-    const faults = [{ admit: { member: 'auditor' } }, { admit: { member: 'bank' } }]
-    const seen = await run({ network: { delay: '20ms' }, load: { users: 1, rate: 1, probes: 1 }, faults })
-    expect(broken(seen)).toEqual([])
-    expect(seen.history.filter(event => event.type === 'record' && event.kind === 'membership')).toHaveLength(2)
-  })
+  'an auditor joins, through which a new user then pays': {
+    file: { network: { auditors: 2 }, faults: [{ join: { member: 'auditor-2' } }] },
+    shows({ history }) {
+      expect(history).toContainEqual(having({ user: 'auditor-2-user-1', outcome: 'delivered' }))
+      expect(history).toContainEqual(having({ kind: 'tokenBlock', signer: 'auditor-2' }))
+    },
+  },
 
-  it('also when an auditor joins, through which a new user then pays', async () => {
-    const seen = await run({ network: { auditors: 2 }, faults: [{ join: { member: 'auditor-2' } }] })
-    expect(broken(seen)).toEqual([])
-    expect(seen.history).toContainEqual(expect.objectContaining({ user: 'auditor-2-user-1', outcome: 'delivered' }))
-    expect(seen.history).toContainEqual(expect.objectContaining({ kind: 'tokenBlock', signer: 'auditor-2' }))
-  })
+  'an auditor is removed': {
+    file: { network: { validators: 1, auditors: 2 }, faults: [{ at: '300ms', remove: { member: 'auditor-2' } }] },
+    shows({ history }) {
+      expect(history).toContainEqual(having({ kind: 'membership', refusal: undefined }))
+    },
+  },
 
-  it('also when all validators are replaced at once, and the rules upgraded', async () => {
-    const [remove, add] = [
-      ['v1', 'v2', 'v3', 'v4'],
-      ['v5', 'v6', 'v7', 'v8'],
-    ]
-    const seen = await run({ network: { rules: 1 }, faults: [{ changeValidators: { add, remove, rules: 3 } }] })
-    expect(broken(seen)).toEqual([])
-    expect(seen.history.filter(({ type }) => type === 'epoch').at(-1)).toMatchObject({ epoch: 2, validators: add })
-    expect(seen.history.findLast(({ type }) => type === 'payment')).toMatchObject({ outcome: 'delivered' })
-  })
+  'the authority is replaced, and then replaced and cut off': {
+    file: {
+      network: { validators: 1 },
+      load: { users: 2, vendors: 1, rate: 5, probes: 1, deadline: '3s' },
+      faults: [{ replaceAuthority: {} }, { at: '1s', replaceAuthority: { cutOff: true } }],
+      phases: { warmUp: '300ms', faults: '2s', settle: '2s' },
+    },
+    shows({ history }) {
+      expect(history.filter(({ type }) => type === 'epoch')).toHaveLength(2)
+      expect(history.findLast(({ type }) => type === 'payment')).toMatchObject({ outcome: 'delivered' })
+    },
+  },
 
-  it('also when one validator is pruned, and another restored from it', async () => {
-    const seen = await run({
+  'the bank is put back to a copy that lacks bookings by hand and refunds': {
+    file: {
+      network: { validators: 1 },
+      load: { users: 2, vendors: 1, rate: 10, probes: 1, deadline: '3s', refunds: 0.3 },
+      faults: [
+        { bookByHand: {} },
+        { at: '500ms', copyStore: { nodes: 'bank' } },
+        { at: '2500ms', for: '100ms', oldSnapshot: { nodes: 'bank' } },
+      ],
+      phases: { warmUp: '300ms', faults: '3s', settle: '1s' },
+    },
+    shows({ history }) {
+      expect(history).toContainEqual(having({ node: 'bank', state: 'refuses', code: 'store_behind' }))
+      expect(history).toContainEqual(having({ type: 'bystander', party: expect.stringMatching(/^saver/), gain: '0' }))
+    },
+  },
+
+  'all validators are replaced at once, and the rules upgraded': {
+    file: {
+      network: { rules: 1 },
+      faults: [{ changeValidators: { add: ['v5', 'v6', 'v7', 'v8'], remove: ['v1', 'v2', 'v3', 'v4'], rules: 3 } }],
+    },
+    problems: ['lost: v1, v2, v3, v4'],
+    shows({ history }) {
+      const validators = ['v5', 'v6', 'v7', 'v8']
+      expect(history.findLast(({ type }) => type === 'epoch')).toMatchObject({ epoch: 2, validators })
+      expect(history.findLast(({ type }) => type === 'payment')).toMatchObject({ outcome: 'delivered' })
+    },
+  },
+
+  'one validator is pruned, and another restored from it': {
+    file: {
       network: { tokenLife: '2s' },
       load: { users: 2, rate: 3, deadline: '1s', stock: '1s', probes: 1 },
       phases: { warmUp: '6s', faults: '1s', settle: '200ms' },
       faults: [{ prune: { nodes: 'v1', keep: '500ms' } }, { at: '500ms', restore: { nodes: 'v2', from: 'v1' } }],
-    })
-    expect(broken(seen)).toEqual([])
-    expect(check(seen).find(({ invariant }) => invariant === 'I16')).toMatchObject({ verdict: 'holds', checked: 2 })
-    expect(seen.history.some(event => event.type === 'read' && event.isPruned)).toBe(true)
-  })
+    },
+    shows(seen) {
+      expect(check(seen).find(({ invariant }) => invariant === 'I16')).toMatchObject({ verdict: 'holds', checked: 2 })
+      expect(seen.history.some(event => event.type === 'read' && event.isPruned)).toBe(true)
+    },
+  },
 
-  it('also when a bank with channels is revoked, and cannot start again', async () => {
-    const seen = await run({
+  'a bank with channels is revoked, and cannot start again': {
+    file: {
       network: { validators: 1 },
       load: { users: 1, vendors: 1, rate: 2, probes: 1, channels: { count: 1, window: '1s', lasts: '22s' } },
       faults: [{ revoke: { member: 'bank' } }, { at: '500ms', for: '100ms', kill: { nodes: 'bank' } }],
-    })
-    expect(broken(seen)).toEqual([])
-    expect(seen.history).toContainEqual(
-      expect.objectContaining({ node: 'bank', state: 'refuses', code: 'bad_certificate' }),
-    )
-    expect(seen.history).toContainEqual(expect.objectContaining({ type: 'escrow' }))
-  })
+    },
+    problems: [uncounted],
+    shows({ history }) {
+      expect(history).toContainEqual(having({ node: 'bank', state: 'refuses', code: 'bad_certificate' }))
+      expect(history).toContainEqual(having({ type: 'escrow' }))
+    },
+  },
 
-  it('also when a thief uses the auditor’s key', async () => {
-    const seen = await run({
+  'a thief uses the auditor’s key': {
+    file: {
       network: { validators: 1, paymentTime: '3s' },
       load: { users: 2, vendors: 1, rate: 10, probes: 1, deadline: '1s' },
       faults: [{ for: '600ms', stealKey: { member: 'auditor', tricks: ['unsigned', 'ahead'], accomplice: true } }],
       phases: { warmUp: '300ms', faults: '900ms', settle: '2s' },
-    })
-    expect(broken(seen)).toEqual([])
-    const stolen = seen.history.flatMap(event => (event.type === 'stolen' ? [event.record] : []))
-    const taken = seen.history.filter(
-      event => event.type === 'record' && !event.refusal && stolen.includes(event.digest),
-    )
-    expect(taken.length).toBeGreaterThan(1)
-    expect(seen.history).toContainEqual(expect.objectContaining({ type: 'accomplice', paid: '0' }))
-    expect(seen.history).toContainEqual(expect.objectContaining({ type: 'money' }))
-  })
+    },
+    shows({ history }) {
+      const stolen = history.flatMap(event => (event.type === 'stolen' ? [event.record] : []))
+      const taken = history.filter(event => event.type === 'record' && !event.refusal && stolen.includes(event.digest))
+      expect(taken.length).toBeGreaterThan(1)
+      expect(history).toContainEqual(having({ type: 'accomplice', paid: '0' }))
+    },
+  },
 
-  it('also when users restore their wallets', async () => {
-    const seen = await run({
+  'users restore their wallets': {
+    file: {
       network: { validators: 1, paymentTime: '1s' },
       load: { users: 2, vendors: 1, rate: 20, probes: 1, deadline: '1s' },
       faults: [{ at: '100ms', for: '300ms', restoreWallets: {} }],
       phases: { warmUp: '300ms', faults: '900ms', settle: '2s' },
-    })
-    expect(broken(seen)).toEqual([])
-  })
+    },
+  },
 
-  it('also when a user has no money for a while', async () => {
-    const seen = await run({
+  'a user has no money for a while': {
+    file: {
       network: { validators: 1 },
       load: { users: 1, vendors: 1, rate: 20, probes: 0, stock: '50ms' },
       faults: [{ at: '0s', for: '700ms', emptyAccounts: {} }],
       phases: { warmUp: '0s', faults: '700ms', settle: '400ms' },
-    })
-    expect(broken(seen)).toEqual([])
-    const outcomes = seen.history.flatMap(event => (event.type === 'payment' ? event.outcome : []))
-    expect(outcomes.join(' ')).toMatch(/(unsent ){5}.*delivered/)
-  })
+    },
+    shows({ history }) {
+      const outcomes = history.flatMap(event => (event.type === 'payment' ? event.outcome : []))
+      expect(outcomes.join(' ')).toMatch(/(unsent ){5}.*delivered/)
+    },
+  },
 
-  it('also when a user goes to the other bank and the other auditor, and back', async () => {
-    const seen = await run({
+  'a user goes to the other bank and the other auditor, and back': {
+    file: {
       network: { validators: 1, banks: 2, auditors: 2 },
       load: { users: 1, rate: 20, probes: 0 },
       faults: [{ changeBank: { party: 'users' } }, { changeAuditor: {} }],
-    })
-    expect(broken(seen)).toEqual([])
-    const consumers = seen.history.flatMap(event =>
-      event.type === 'record'
-        ? (event.consumed ?? []).map(serial => `${event.signer} ${serial.replace(/-\d+-\d+$/, '')}`)
-        : [],
-    )
-    expect(new Set(consumers)).toEqual(new Set(['auditor bank-2', 'auditor-2 bank']))
-  })
+    },
+    shows({ history }) {
+      const consumers = history.flatMap(event =>
+        event.type === 'record'
+          ? (event.consumed ?? []).map(serial => `${event.signer} ${serial.replace(/-\d+-\d+$/, '')}`)
+          : [],
+      )
+      expect(new Set(consumers)).toEqual(new Set(['auditor bank-2', 'auditor-2 bank']))
+    },
+  },
 
-  it('also when a till refuses a payment, and the faults outlast its user’s patience', async () => {
-    const seen = await run({
+  'a till refuses a payment, and the faults outlast its user’s patience': {
+    file: {
       network: { validators: 1 },
       load: { users: 1, vendors: 1, rate: 0.03, probes: 1, deadline: '1s' },
       faults: [{ at: '0s', for: '3s', clockSkew: { nodes: 'vendor-1', by: '+5s' } }],
       phases: { warmUp: '0s', faults: '22s', settle: '200ms' },
-    })
-    expect(seen.history).toContainEqual(expect.objectContaining({ type: 'payment', outcome: 'declined' }))
-    expect(broken(seen)).toEqual([])
-    expect(seen.history.find(event => event.type === 'money')?.money.queued).toBe(0)
+    },
+    shows({ history }) {
+      expect(history).toContainEqual(having({ type: 'payment', outcome: 'declined' }))
+      expect(history.find(event => event.type === 'money')?.money.queued).toBe(0)
+    },
+  },
+}
+
+describe('every rule holds in spite of faults', () => {
+  // ../experiments/runner/real-faults.slow.test.ts injects the others.
+  it('of every kind that can be simulated', () => {
+    const tried = Object.values(cases).flatMap(({ file }) => manifestOf(file).faults.map(({ action }) => action))
+    expect(actionNames.filter(action => givesFault('simulated', action) && !tried.includes(action))).toEqual([])
   })
 
-  it.for(Object.entries(faults))('of %s', async ([, group]) => {
-    const at = (place: number): string => `${100 + 100 * place}ms`
-    const seen = await run({ faults: group.map((fault, place) => ({ at: at(place), for: '300ms', ...fault })) })
-    expect(broken(seen)).toEqual([])
-    const edges = seen.history.flatMap(event => (event.type === 'fault' ? [event.edge] : []))
-    expect([edges.filter(edge => edge === 'begins').length, edges.includes('skipped')]).toEqual([group.length, false])
+  it.for(Object.keys(cases))('when %s', async name => {
+    const { file, problems = [], shows } = cases[name]!
+    const seen = await run(file)
+    expect(problemsIn(seen)).toEqual(problems)
+    expect(uninjectedIn(seen, manifestOf(file))).toEqual([])
+    shows?.(seen)
   })
 })

@@ -5,6 +5,7 @@ import { eventsOf } from '../experiments/checkers/inquiry.ts'
 import { manifestSchema } from '../experiments/file/manifest.ts'
 import { findExperiment } from '../experiments/library.ts'
 import { buildReport } from '../experiments/report/build.ts'
+import { problemsIn } from '../experiments/runner/endurance.ts'
 import { simulatedEngine } from '../experiments/simulated-engine.ts'
 
 async function run(network: object, load: object, faults: string, more: object = {}) {
@@ -19,6 +20,7 @@ async function run(network: object, load: object, faults: string, more: object =
   })
   const options = { seed: 1, folder: '', progress: () => {}, signal: new AbortController().signal }
   const seen = await simulatedEngine(manifest, options)
+  expect(problemsIn(seen)).toEqual([])
   return { seen, report: buildReport(manifest, seen, '') }
 }
 

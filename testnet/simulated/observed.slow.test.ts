@@ -3,6 +3,7 @@ import { expect, test } from 'vitest'
 import { Random } from '../../consensus/random.ts'
 import { manifestSchema } from '../experiments/file/manifest.ts'
 import { buildReport } from '../experiments/report/build.ts'
+import { problemsIn } from '../experiments/runner/endurance.ts'
 import { patchesOf, plant } from '../search/bugs/change.ts'
 import { consensusBugs } from '../search/consensus/bugs.ts'
 import { loadSimulated } from './build.ts'
@@ -75,7 +76,9 @@ test.for([...seeds('consensus', 20), ...seeds('system', 2)])(
       report.nodes.find(({ name }) => name === node)!.states.findLast(({ fromMs }) => fromMs <= at)!.state
     const phaseAt = (name: string) => report.phases.find(({ phase }) => phase === name)!.atMs
     const wrong: string[] = []
-    expect(report.outcome, report.reasons.join()).not.toBe('fail')
+    // The faults may stall the ledger for as long as they last. Every other reason counts against the run.
+    expect(report.reasons.filter(reason => reason !== 'nothing was decided in the fault phase')).toEqual([])
+    if (scope === 'system') expect(problemsIn(run)).toEqual(['lost: v1'])
 
     for (const { name } of report.nodes)
       for (const at of times(0, phaseAt('settled'))) {

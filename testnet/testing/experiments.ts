@@ -336,3 +336,13 @@ export function plausibleRun(seed = 7): EngineRun {
     durationMs: 20_000,
   } satisfies EngineRun & Run
 }
+
+/** Returns the faults of an experiment that never began in its run, or that the run has skipped at some time. */
+export function uninjectedIn({ history }: EngineRun, { faults }: Manifest): string[] {
+  return faults.flatMap(({ action }, place) => {
+    const events = history.filter(event => event.type === 'fault').filter(({ fault }) => fault === place)
+    const skipped = events.find(({ edge }) => edge === 'skipped')
+    if (skipped) return `${action}: ${skipped.text}`
+    return events.some(({ edge }) => edge === 'begins') ? [] : `${action}: it never began`
+  })
+}

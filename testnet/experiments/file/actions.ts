@@ -12,8 +12,8 @@
 //   `harmsStores` in testnet/search/checks/stores.ts.
 // - Add an experiment that uses it to testnet/experiments/library/, with an `expect` and an `about` of 201 to 899
 //   characters.
-// - Run it in testnet/simulated/experiment.slow.test.ts. If it needs other keys than `nodes`, add them to
-//   parse.test.ts.
+// - Run it in testnet/simulated/experiment.slow.test.ts, or in runner/real-faults.slow.test.ts if it cannot be simulated.
+//   If it needs other keys than `nodes`, add them to parse.test.ts.
 // - If a new range of seeds is to draw it, add it to testnet/search/themes.ts.
 import * as z from 'zod'
 import { duration, flag, named, oneOrMore, optional, rules, share, signedDuration, whole } from './values.ts'

@@ -8,6 +8,7 @@ import { processesUnder } from '../../network/process-table.ts'
 import { failureLimitMs } from '../../testing/networks.ts'
 import { check } from '../checkers/index.ts'
 import { manifestSchema } from '../file/manifest.ts'
+import { problemsIn } from './endurance.ts'
 import { realEngine } from './engine.ts'
 
 let home: string
@@ -64,8 +65,8 @@ test(
   async () => {
     const { signal } = new AbortController()
     const run = await realEngine(manifest, { seed: 5, folder, progress: () => {}, signal })
+    expect(problemsIn(run)).toEqual([])
     const findings = check(run)
-    expect(findings.filter(({ verdict }) => verdict === 'broken')).toEqual([])
     const tested = findings.filter(({ verdict }) => verdict === 'holds').map(({ invariant }) => invariant)
     // Check that the rules were tested, because an empty run would break none either.
     expect(tested).toEqual(expect.arrayContaining(['I1', 'I2', 'I3', 'I4', 'I5', 'I6', 'I7', 'I8', 'I9', 'L1', 'F1']))
@@ -83,7 +84,6 @@ test(
         .sort(),
     ).toEqual(['kill begins', 'kill ends', 'loss begins', 'loss ends', 'partition begins', 'partition ends'])
     expect(of('store')).toEqual(run.validators.map(node => expect.objectContaining({ node, check: 'sound' })))
-    expect(of('bug')).toEqual([])
     // The client pays for half of the units, but claims only a quarter. The till contests that, and the bank pays it
     // for the half.
     expect(of('channelStatus')).toMatchObject([{ by: 'vendor', index: 4, contestedAt: 2, paid: '20', returned: '20' }])
@@ -91,7 +91,6 @@ test(
       { party: 'till', deposited: '0', balance: '20', reputation: 100 },
       { party: 'client-1', deposited: '40', balance: '20', reputation: 70 },
     ])
-    expect(run.lost).toEqual([])
     expect(fs.readdirSync(folder)).toEqual(['logs'])
     expect(ours()).toEqual([])
   },

@@ -7,6 +7,7 @@ import { openScratch } from '../../network/scratch.ts'
 import { failureLimitMs } from '../../testing/networks.ts'
 import { manifestSchema } from '../file/manifest.ts'
 import { buildReport } from '../report/build.ts'
+import { problemsIn } from './endurance.ts'
 import { realEngine } from './engine.ts'
 
 const manifest = manifestSchema.parse({
@@ -42,6 +43,7 @@ test('the lanes of a real run show what its processes did', { timeout: 4 * failu
     void ports.push(...[...line.matchAll(/127\.0\.0\.1(?::|\/tcp\/)(\d+)/g)].map(([, port]) => Number(port)))
   const options = { seed: 1, folder, basePort, progress, signal: new AbortController().signal }
   const run = await realEngine(manifest, options).finally(() => clearInterval(looking))
+  expect(problemsIn(run)).toEqual([])
   const { nodes, faults, phases } = buildReport(manifest, run, '')
   expect(Math.min(...ports)).toBe(basePort)
 
