@@ -9,7 +9,7 @@ import { userKey, wipe, writeHome } from '../node/testing/parties/homes.ts'
 import { PartyWorld, writePartyHome } from '../node/testing/parties/party-world.ts'
 import { eventually } from '../node/testing/waiting.ts'
 import { toHex } from '../proto/bytes.ts'
-import { openChannel, payChannel } from './channel/operations.ts'
+import { openChannel, payChannel } from './testing/channels.ts'
 
 let world: PartyWorld
 beforeEach(async () => {

@@ -21,7 +21,7 @@ import { WalletStore } from '../node/wallet/store.ts'
 import { derToPem } from '../proto/crypto/pem.ts'
 import { MupibError } from '../proto/errors.ts'
 import { issuedTo, keysOf } from './authority/users.ts'
-import { openChannel } from './channel/operations.ts'
+import { openChannel } from './testing/channels.ts'
 import { run } from './testing/in-process.ts'
 import { backUp } from './wallet/operations.ts'
 

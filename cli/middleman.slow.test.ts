@@ -12,7 +12,8 @@ import { until } from '../node/testing/waiting.ts'
 import { issueCertificate } from '../proto/issuing.ts'
 import { certificateToText } from '../proto/payment/certificate-text.ts'
 import { keyOf } from '../proto/testing/fixtures.ts'
-import { openChannel, showChannels } from './channel/operations.ts'
+import { showChannels } from './channel/operations.ts'
+import { openChannel } from './testing/channels.ts'
 
 let world: PartyWorld
 beforeEach(async () => {

@@ -18,7 +18,6 @@ import {
   type ClientChannelShown,
   isUnopened,
   notOpenYet,
-  type OpeningOptions,
   WalletChannels,
 } from '../../node/wallet/channels/wallet-channels.ts'
 import { openWalletHome } from '../../node/wallet/home.ts'
@@ -27,7 +26,7 @@ import type { Digest } from '../../proto/crypto/hash.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { isDigest } from '../../proto/payment/payment.ts'
 import type { ChannelStatus } from '../../proto/verdict.ts'
-import { closeWithoutVendor, closeWithVendor, type Paid, type PayOptions, type Progress, payIn } from './paying.ts'
+import { closeWithoutVendor, closeWithVendor } from './paying.ts'
 
 /** Whose channels: a wallet's folder, or a network's with the user's name. */
 export interface Whose {
@@ -63,28 +62,6 @@ function inUse(error: unknown): never {
   throw new MupibError('store_locked', 'another command uses the channels of this wallet', {
     hint: 'wait until it is done, or end it with Ctrl-C',
   })
-}
-
-/** Opens a channel, or continues with one whose opening was interrupted. */
-export function openChannel(
-  whose: Whose,
-  options: OpeningOptions | { readonly channel: Digest },
-): Promise<ClientChannelShown> {
-  return withChannels(whose, async channels =>
-    'channel' in options ? channels.resume(await channels.named(options.channel)) : channels.open(options),
-  )
-}
-
-/** Pays until done or interrupted. Units already paid for still arrive then. */
-export function payChannel(
-  whose: Whose,
-  given: string | undefined,
-  options: PayOptions,
-  onProgress: (progress: Progress) => void,
-): Promise<Paid> {
-  return withChannels(whose, async (channels, interrupted) =>
-    payIn(channels, await channels.named(given), options, interrupted, onProgress),
-  )
 }
 
 /** How to end a channel. */

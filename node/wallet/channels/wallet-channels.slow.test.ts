@@ -8,16 +8,10 @@ import * as os from 'node:os'
 import * as path from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest'
-import {
-  closeChannel,
-  openChannel,
-  payChannel,
-  showChannel,
-  showChannels,
-  withChannels,
-} from '../../../cli/channel/operations.ts'
+import { closeChannel, showChannel, showChannels, withChannels } from '../../../cli/channel/operations.ts'
 import { type PayOptions, payIn } from '../../../cli/channel/paying.ts'
 import { createProgram } from '../../../cli/main.ts'
+import { openChannel, payChannel } from '../../../cli/testing/channels.ts'
 import { run, silentFor } from '../../../cli/testing/in-process.ts'
 import { toHex } from '../../../proto/bytes.ts'
 import { certificateToPem } from '../../../proto/certificates.ts'
@@ -241,7 +235,9 @@ describe('a channel of a wallet', () => {
       return String(written.mock.lastCall![0])
     }
     await expect(run('channel open --user alice')).rejects.toThrow('with whom?')
-    expect(await run('channel open --vendor kiosk --payments 9 --user alice')).toMatch(/spent +0 of 18 in escrow/)
+    expect(await run('channel open --vendor kiosk --payments 9 --unit 2 --user alice')).toMatch(
+      /spent +0 of 18 in escrow/,
+    )
     expect(await run('channel pay --count 2 --user alice')).toMatch(/^2 paid, 2 came, .* 4 spent, 7 payments left/)
     const listed = await run('channel show --user alice')
     expect(listed).toMatch(/kiosk +open +2 of 9/)

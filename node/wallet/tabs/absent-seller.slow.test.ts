@@ -1,6 +1,7 @@
 // The dispute window under default settings: a till that is away loses nothing, and one that is there delays nobody.
 import { expect, it, onTestFinished, vi } from 'vitest'
-import { closeChannel, openChannel, payChannel } from '../../../cli/channel/operations.ts'
+import { closeChannel } from '../../../cli/channel/operations.ts'
+import { openChannel, payChannel } from '../../../cli/testing/channels.ts'
 import { signClose } from '../../../proto/channel/claims.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { ChannelLedger } from '../../common/channel/relays.ts'
