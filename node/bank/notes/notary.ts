@@ -31,7 +31,6 @@
 // A mark in the backup would miss snapshots of disks, `pg_dump`, and replicas that lag.
 //
 // Limit: A booking with `--offline` is noted only at the bank's next start. A copy from before it goes unnoticed until then.
-// On an old copy, `debit --offline` and `payout --offline` offer money that was paid out, and only the next start tells.
 //
 // Limit: If the validators that a bank asks at its start all lag behind its last note, an old copy starts. Until its
 // next withdrawal or booking stops it, it can open a channel with money that was paid out, which leaves a debt.
