@@ -158,6 +158,7 @@ export class Transport implements Peers {
       peersFile,
       () => this.follow(),
       error => log('warn', { event: 'peers_file', reason: String(error) }, 'the peers file needs a correction'),
+      this.#roster.name,
     )
     this.#redialer = createRedialer({ host, peers: [], isMutual: true, random })
     this.follow()

@@ -39,6 +39,14 @@ it.for(['127.0.0.1:4001', '', '/ip4/127.0.0.1', on('99999'), '/ip4/127.0.0.1/udp
     }),
 )
 
+it("only warns of a validator's malformed address of itself", () =>
+  withTempFolder(async folder => {
+    const [file, onError] = [join(folder, 'peers.json'), vi.fn()]
+    writeFileSync(file, JSON.stringify({ v1: ['127.0.0.1:4001'] }))
+    openAddressBook(file, vi.fn(), onError, 'v1').close()
+    expect(onError.mock.calls).toMatchObject([[{ message: expect.stringContaining('127.0.0.1:4001') }]])
+  }))
+
 it('reads a file again that is swapped behind links, as a ConfigMap is', () =>
   withTempFolder(async folder => {
     const at = (name: string): string => join(folder, name)

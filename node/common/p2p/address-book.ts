@@ -31,6 +31,8 @@ const lookEveryMs = 250
 /** Files that this process has accepted once. A later mistake in one must not end a takeover or a change of key. */
 const accepted = new Set<string>()
 
+type Warn = (error: unknown) => void
+
 function isDialable(address: string): boolean {
   try {
     return /^(tcp|unix|dnsaddr)$/.test(multiaddr(withoutPeerId(address)).getComponents().at(-1)!.name)
@@ -41,15 +43,16 @@ function isDialable(address: string): boolean {
 
 /**
  * Reads the file. A malformed address is refused with `bad_config` at this process's first reading. Later it is left out,
- * and `warn` gets that error. Also throws `permission`, `too_many_files`.
+ * and `warn` gets that error. A validator never dials itself, so an address under `ownName` is never refused. Also
+ * throws `permission`, `too_many_files`.
  */
-export function readAddresses(file: string, warn: (error: unknown) => void = () => {}): Map<string, readonly string[]> {
+export function readAddresses(file: string, warn: Warn = () => {}, ownName?: string): Map<string, readonly string[]> {
   const peers = new Map(readPeers(file))
   for (const [name, addresses] of peers) {
     for (const address of addresses.filter(address => !isDialable(address))) {
       const hint = 'an address looks like /dns/HOST/tcp/PORT or /ip4/127.0.0.1/tcp/4001'
       const error = new MupibError('bad_config', `${file}: ${name} has the malformed address "${address}"`, { hint })
-      if (!accepted.has(file)) throw error
+      if (!accepted.has(file) && name !== ownName) throw error
       warn(error)
     }
     peers.set(name, addresses.filter(isDialable))
@@ -72,10 +75,11 @@ function stampOf(file: string): string {
 export function openAddressBook(
   file: string,
   onChange: (book: AddressBook) => void,
-  onError: (error: unknown) => void,
+  onError: Warn,
+  ownName?: string,
 ): AddressBook {
   let stamp = stampOf(file)
-  let peers = readAddresses(file, onError)
+  let peers = readAddresses(file, onError, ownName)
   const book: AddressBook = {
     addresses: name => peers.get(name) ?? [],
     nodes: () =>
