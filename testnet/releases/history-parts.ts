@@ -4,6 +4,9 @@ import * as fs from 'node:fs'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import * as path from 'node:path'
+import { readGenesis } from '../../node/common/runtime/network-files.ts'
+import { genesisHash } from '../../proto/genesis.ts'
+import { paymentReference } from '../../proto/joining/payment-reference.ts'
 import type { CommandLine } from './command-line.ts'
 
 /** As long as the root certificate of a new network lasts, and the longest life that a bank can give its tokens. */
@@ -42,6 +45,23 @@ export async function addUser(mupib: CommandLine, name: string, deposit: number,
   await mupib.run(`bank open ${name}`)
   await mupib.run(`bank deposit ${name} ${deposit}`)
   await mupib.run(`user withdraw --user ${name} --count ${tokens}`)
+}
+
+/** Opens an account, and returns its payment reference. */
+export async function openAccount(mupib: CommandLine, name: string): Promise<string> {
+  await mupib.run(`user create ${name}`)
+  const { key } = await mupib.run<{ key: string }>(`bank open ${name}`)
+  return paymentReference(genesisHash(readGenesis(`${mupib.folder}/.mupib/genesis.json`)), key)
+}
+
+export const configOf = (validator: string): string => `.mupib/validators/${validator}/config.json`
+
+/** Holds the ceremony for `charter.json`. */
+export async function signAndSubmitCharter(mupib: CommandLine): Promise<void> {
+  for (const governor of ['governor-1', 'governor-2'])
+    await mupib.run(`charter sign charter.json --key .mupib/governors/${governor}/key.json`)
+  for (const validator of ['v1', 'v2', 'v3']) await mupib.run(`node ready charter.json --config ${configOf(validator)}`)
+  await mupib.run('charter submit charter.json --dir .mupib/bank')
 }
 
 /** Runs a server that always gives one answer, for as long as `use` takes. */

@@ -3,7 +3,16 @@
 import { MupibError } from '../../proto/errors.ts'
 import { pause } from '../shared/waiting.ts'
 import type { Answer, CommandLine } from './command-line.ts'
-import { addUser, configure, longLife, renewVendor, withUpstream, write } from './history-parts.ts'
+import {
+  addUser,
+  configOf,
+  configure,
+  longLife,
+  renewVendor,
+  signAndSubmitCharter,
+  withUpstream,
+  write,
+} from './history-parts.ts'
 import { runTool } from './stored-network.ts'
 
 /** Of the tokens that are pruned. */
@@ -13,16 +22,11 @@ const keep = '2s'
 /** Long enough for `keep`, and for the empty block of an idle network. */
 const lastBlockMs = 20_000
 
-export const configOf = (validator: string): string => `.mupib/validators/${validator}/config.json`
-
 /** Begins epoch 1, with a fourth governor. */
 async function enactCharter(mupib: CommandLine): Promise<void> {
   await mupib.run('key create governor-4 --role governor --no-encrypt --out .mupib/governors/governor-4')
   await mupib.run('charter draft --add .mupib/governors/governor-4/member.json --out charter.json')
-  for (const governor of ['governor-1', 'governor-2'])
-    await mupib.run(`charter sign charter.json --key .mupib/governors/${governor}/key.json`)
-  for (const validator of ['v1', 'v2', 'v3']) await mupib.run(`node ready charter.json --config ${configOf(validator)}`)
-  await mupib.run('charter submit charter.json')
+  await signAndSubmitCharter(mupib)
 }
 
 async function moveBankInto(mupib: CommandLine, postgres: string): Promise<void> {

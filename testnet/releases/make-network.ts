@@ -9,10 +9,11 @@ import { businessFolder, playBusinessHistory } from './business-history.ts'
 import { CommandLine } from './command-line.ts'
 import { playHistory } from './history.ts'
 import { write } from './history-parts.ts'
+import { officeFolder, playOfficeHistory } from './office-history.ts'
 import { overlapFolder, playOverlapHistory } from './overlap-history.ts'
 import { archiveOf, runTool, type Stock, stockFile } from './stored-network.ts'
 
-const archiveBytesMax = 1_000_000
+const archiveBytesMax = 1_500_000
 
 /** Logs of processes and of LevelDB, and the locks of commands. They describe this machine and hold no state. */
 const leftOut = new Set(['log.jsonl', 'LOG', 'LOG.old', '.runner', '.joining'])
@@ -75,6 +76,8 @@ async function makeNetwork(given: string): Promise<string> {
     write(business, stockFile, { commit, ...(await playBusinessHistory(business)) } satisfies Stock)
     const overlap = new CommandLine(program, path.join(folder, overlapFolder))
     write(overlap, stockFile, { commit, ...(await playOverlapHistory(overlap)) } satisfies Stock)
+    const office = new CommandLine(program, path.join(folder, officeFolder))
+    write(office, stockFile, { commit, ...(await playOfficeHistory(office)) } satisfies Stock)
     const draft = path.join(scratch, path.basename(archive))
     await pack(folder, draft, [scratch, checkout])
     fs.copyFileSync(draft, archive)

@@ -2,11 +2,8 @@
 // accepted gap, and a corrected decision.
 import * as fs from 'node:fs'
 import { asReport, bankIban, camtOf, type TestEntry } from '../../cli/bank/wires/testing/statements.ts'
-import { readGenesis } from '../../node/common/runtime/network-files.ts'
-import { genesisHash } from '../../proto/genesis.ts'
-import { paymentReference } from '../../proto/joining/payment-reference.ts'
 import type { Answer, CommandLine } from './command-line.ts'
-import { write } from './history-parts.ts'
+import { openAccount, write } from './history-parts.ts'
 import type { Stock } from './stored-network.ts'
 
 /** The folder of this network in an archive. It has a `.mupib` and a stock of its own. */
@@ -20,13 +17,6 @@ const decisions = '--decisions kept/decisions.json'
 async function keepAndImport<T>(mupib: CommandLine, name: string, text: string, options = ''): Promise<T> {
   write(mupib, `kept/${name}.xml`, text)
   return mupib.run<T>(`bank import kept/${name}.xml ${options}`.trim())
-}
-
-/** Opens an account, and returns its payment reference. */
-async function open(mupib: CommandLine, name: string): Promise<string> {
-  await mupib.run(`user create ${name}`)
-  const { key } = await mupib.run<{ key: string }>(`bank open ${name}`)
-  return paymentReference(genesisHash(readGenesis(`${mupib.folder}/.mupib/genesis.json`)), key)
 }
 
 /** Books Monday from three files and Tuesday from one: 20 EUR for eve, 5 EUR for max, and 3 EUR that wait. */
@@ -72,7 +62,7 @@ export async function playOverlapHistory(mupib: CommandLine): Promise<Pick<Stock
   fs.mkdirSync(`${mupib.folder}/kept`, { recursive: true })
   try {
     await mupib.run(`testnet up --detach --validators 1 --vendors 0 --iban ${bankIban}`)
-    const [eve, max] = [await open(mupib, 'eve'), await open(mupib, 'max')]
+    const [eve, max] = [await openAccount(mupib, 'eve'), await openAccount(mupib, 'max')]
     await bookOverlaps(mupib, eve, max)
     await correct(mupib)
     await acceptGap(mupib, eve, max)
