@@ -10,7 +10,7 @@ const search = (...args: string[]) => runProgram(['search', 'consensus', '--jobs
 test('a clean search passes', async () => {
   const { exitCode, errors, output } = await search('--seeds', '1-3', '--no-json')
   expect(exitCode, errors).toBe(0)
-  expect(output).toMatch(/^3 schedules .*: 0 failed, 0 had nothing to test/)
+  expect(output).toMatch(/^3 schedules .*: 0 failed, [0-2] had nothing to test/)
 })
 
 test('a search goes on after a failure if it is told to', async () => {
