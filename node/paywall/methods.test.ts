@@ -73,6 +73,8 @@ describe.each(Object.keys(servers))('the %s', kind => {
       expect(await statusOf('POST', '/ask', 'POST, DELETE')).toBe(405)
       expect(await statusOf('GET', '/ask', 'POST')).toBe(405)
       expect(await statusOf('POST', '/other', 'GET')).toBe(200)
+      const forged = { [name]: 'POST', origin: page, 'access-control-request-method': 'POST' }
+      expect((await fetch(`${url}/ask`, { method: 'OPTIONS', headers: forged })).status).toBe(405)
       expect(summaryOf(await shop.pay(`${url}/ask`, { method: 'POST', headers: { [name]: 'POST' } }))).toBe('200 paid')
     },
   )

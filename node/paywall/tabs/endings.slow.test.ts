@@ -137,6 +137,6 @@ describe.for(['the library', 'the proxy'])('in %s, a call that ends', way => {
     expect(paid).toBe((total + 999_999n) / 1_000_000n)
     // The wallet has not taken the seller for a cheat.
     Object.assign(bar, { front: (_, __, pass) => pass(), handler: (_, response) => response.end() })
-    expect((await bar.fetch()('/fixed')).status).toBe(200)
+    expect((await bar.fetch()('/fixed?another')).status).toBe(200)
   })
 })

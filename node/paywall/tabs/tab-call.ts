@@ -80,9 +80,11 @@ export class TabCall implements CallListener {
     if ('status' in admitted) return admitted
     const { call, user } = admitted
     this.#call = call
-    const [{ item }, { retryOf, voucher }, { recentCalls }] = [this.#demand, this.#payment, this.#seller]
-    if (retryOf !== undefined) return this.#repeat(recentCalls.response(retryOf, user, item))
-    const key = keyOf(user, item, this.#exchange.key)
+    const { retryOf, voucher } = this.#payment
+    // Only the same buyer gets a response again, and only for the same request.
+    const recentName = `${user} ${this.#demand.item} ${retryOf ?? callName(voucher)}`
+    if (retryOf !== undefined) return this.#repeat(this.#seller.recentResponses.get(recentName))
+    const key = keyOf(user, this.#demand.item, this.#exchange.key)
     const repeat = key && (await this.#repeatOf(key))
     if (repeat) return repeat
     if (this.#hasEnded() || this.#demand.hasLeft?.()) return this.#fail(503, 'stopped', 'the call has not begun')
@@ -93,7 +95,7 @@ export class TabCall implements CallListener {
     const isDue = outcome.status < 400 && !this.#exchange.isFreeRedirect()
     if (isDue && outcome.response && !isMetered(this.#price) && this.#phase === 'working') {
       if (key) await this.#keep(key, outcome.response)
-      else recentCalls.keep(callName(voucher), user, item, outcome.response)
+      else this.#seller.recentResponses.set(recentName, outcome.response)
     }
     if (this.#phase === 'interrupted') return undefined
     if (this.#hasEnded()) return this.#fail(503, 'stopped', 'the till has stopped')
@@ -167,12 +169,8 @@ export class TabCall implements CallListener {
   }
 
   /** Sends the handler's response. Its header has the final charge, unless that depends on the rest of a stream. */
-  #release(
-    call: AdmittedCall,
-    held: HeldResponse,
-    { status, response: whole }: Produced,
-    isDue: boolean,
-  ): StoredResponse | undefined {
+  #release(call: AdmittedCall, held: HeldResponse, produced: Produced, isDue: boolean): StoredResponse | undefined {
+    const { status, response: whole } = produced
     const { response } = this.#exchange
     const price = this.#price
     const isCounted = isDue && isMetered(price) && hasBody(response, status)

@@ -1,8 +1,10 @@
 // Retries on a tab without an idempotency key (TC7).
 import { request as send } from 'node:http'
-import { afterAll, beforeAll, expect, it } from 'vitest'
-import { RecentCalls } from '../../paywall/tabs/recent-calls.ts'
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
+import { encodeHeader, headerNames } from '../../../proto/x402/headers.ts'
+import { paymentOf } from '../../paywall/testing/shop.ts'
 import { until } from '../../testing/waiting.ts'
+import { publicWallet } from '../http/open-wallet.ts'
 import { Bar, startWorld } from './testing/bar.ts'
 
 let world
@@ -104,12 +106,18 @@ it('another user of the wallet, or another request, does not get a lost response
   expect(await textOf(pay('/ask', post))).toBe('200 answer 1\n')
 })
 
-it('a till repeats a response only to its buyer and for its request, and keeps the newest 64 MiB', () => {
-  const calls = new RecentCalls()
-  const response = { status: 200, headers: {}, body: Buffer.alloc(1024 * 1024) }
-  for (let call = 1; call <= 64; call++) calls.keep(`tab:${call}`, 'alice', 'item', response)
-  expect(calls.response('tab:64', 'alice', 'item')).toBe(response)
-  expect(calls.response('tab:64', 'bob', 'item')).toBeUndefined()
-  expect(calls.response('tab:64', 'alice', 'other')).toBeUndefined()
-  expect(calls.response('tab:1', 'alice', 'item')).toBeUndefined()
+it('a till repeats a response only to its buyer, and only for its request', async () => {
+  const { bar, pay } = await start(20)
+  const retryOf = paymentOf(await pay('/ask', post)).transaction
+  bar.front = ({ headers }, _, pass) => {
+    const sent = headers[headerNames.signature] && JSON.parse(atob(headers[headerNames.signature]))
+    if (sent) headers[headerNames.signature] = encodeHeader({ ...sent, payload: { ...sent.payload, retryOf } })
+    pass()
+  }
+  const stranger = publicWallet(await world.wallet('stranger', 1_000))
+  onTestFinished(() => stranger.close())
+  const asStranger = await stranger.fetch({ maxPrice: 50, tab: { deposit: 100 } })(`${bar.url}/ask`, post)
+  const forAnother = await pay('/ask', { ...post, body: 'another' })
+  expect([asStranger.status, forAnother.status, await textOf(pay('/ask', post))]).toEqual([410, 410, '200 answer 1\n'])
+  expect(await paidBy(bar)).toBe(20)
 })
