@@ -44,6 +44,7 @@ test('every line is whole or counted, and the gap is marked although no further 
     expect(text.endsWith('\n')).toBe(false)
     vi.advanceTimersByTime(1_000)
     text += read()
+    output.write('')
     output.write('{"line":"next"}\n')
     const lines = `${text}${read()}`.trimEnd().split('\n')
     const kept = lines.length - 2

@@ -56,6 +56,7 @@ export function logOutput(stream: Stream, node?: string): { write(line: string |
   }
   return {
     write(line) {
+      if (line.length === 0) return
       catchUp()
       if (isBehind() || !begin(line)) {
         gap ??= { lines: 0, since: new Date().toISOString() }
