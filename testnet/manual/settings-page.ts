@@ -21,6 +21,11 @@ export const environment: readonly (readonly string[])[] = [
   ['MUPIB_METRICS_TOKEN', 'the secret with which commands read the ledger at a validator on another host', 'none'],
   ['MUPIB_POSTGRES', 'takes the place of the setting `postgres`', 'none'],
   ['NODE_EXTRA_CA_CERTS', 'PEM file of a private CA to trust', 'none'],
+  [
+    'NODE_USE_ENV_PROXY',
+    'with `1`, calls of other hosts follow `HTTP_PROXY`, `HTTPS_PROXY` and `NO_PROXY`; libp2p and PostgreSQL do not',
+    'off',
+  ],
   ['TMPDIR', 'folder for temporary networks, and for the rows of a large `books --reconcile`', '`/tmp`'],
   ['PATH', 'where experiments and benchmarks look for PostgreSQL before `/usr/lib/postgresql`', 'none'],
   ['HOME', 'what `~/` in a path stands for', "the user's home"],
