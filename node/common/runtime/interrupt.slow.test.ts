@@ -34,11 +34,11 @@ it('goes on when it writes to a connection that the other side has closed', asyn
 
 it('hears of a signal once', async () => {
   const working = interruptible(async signal => {
-    process.emit('SIGHUP', 'SIGHUP')
+    process.emit('SIGTERM', 'SIGTERM')
     await aborted(signal)
     return signal.reason
   })
-  expect(await working).toMatchObject({ code: 'stopped', message: 'interrupted by SIGHUP' })
+  expect(await working).toMatchObject({ code: 'stopped', message: 'interrupted by SIGTERM' })
 })
 
 /** Returns the directory of a network in which alice has a wallet and the bank is at this address. */

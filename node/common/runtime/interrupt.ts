@@ -9,7 +9,9 @@ import type { Invocation } from './invocation.ts'
 
 /** An event of our own on `process`, beside the signals. */
 const outputLost = 'mupib:outputLost'
-const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
+/** `nohup` leaves a process without a terminal. It also has it ignore SIGHUP, but Node undoes that at its start. */
+const hasTerminal = [0, 1, 2].some(isatty)
+const signals: readonly NodeJS.Signals[] = hasTerminal ? ['SIGINT', 'SIGTERM', 'SIGHUP'] : ['SIGINT', 'SIGTERM']
 const interrupts = [...signals, outputLost] as const
 
 function writeWhole(chunk: Uint8Array, _: unknown, done: (error?: Error) => void): void {
@@ -42,9 +44,11 @@ export function obeySignalsAsInit(): void {
 
 /**
  * Keeps lost output (`| head`, a closed terminal) from killing the process in the middle of its work. Interruptible
- * work gets it like Ctrl-C and cleans up; other work runs to its end, so that the exit code is its own.
+ * work gets it like Ctrl-C and cleans up; other work runs to its end, so that the exit code is its own. A process that has
+ * started without a terminal also outlives SIGHUP.
  */
 export function outliveOutput(): void {
+  if (!hasTerminal) process.on('SIGHUP', () => {})
   const isLost = (error: NodeJS.ErrnoException): boolean => error.code === 'EPIPE' || error.code === 'EIO'
   // After a stat of a pipe without `bigint`, Node's module loader stops following links, and misses what pnpm installs.
   const isFile = fstatSync(1, { bigint: true }).isFile()
