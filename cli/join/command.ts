@@ -54,12 +54,12 @@ export function addJoin(group: Command, role: CustomerRole): void {
       const joined = await joinBank(output.dir, role, url, options)
       const qr = joined.epc && drawn(qrModules(joined.epc))
       output.result({ ...joined, qr }, ({ name, state, bank, holder, iban, bic, reference, payto }) => {
-        const shown =
-          role === 'vendor' && state !== 'admitted'
-            ? { name, state: 'waiting for approval', bank, reference }
-            : { name, state, bank, 'pay to': holder, IBAN: iban, BIC: bic, reference, link: payto }
+        const isWaiting = role === 'vendor' ? state !== 'admitted' : state === 'paid'
+        const shown = isWaiting
+          ? { name, state: role === 'vendor' ? 'waiting for approval' : state, bank, reference }
+          : { name, state, bank, 'pay to': holder, IBAN: iban, BIC: bic, reference, link: payto }
         const facts = pairs(Object.entries(shown))
-        return [facts, ...(qr && role === 'user' ? [qr] : []), nextStep(joined)].join('\n\n')
+        return [facts, ...(qr && role === 'user' && !isWaiting ? [qr] : []), nextStep(joined)].join('\n\n')
       })
     })
 }

@@ -38,6 +38,9 @@ it('a stranger joins with a transfer and a round, and every step can be repeated
 
   await transfer({ amount: 500, text: reference })
   expect(await join('user', 'ann')).toMatchObject({ state: 'paid', reference })
+  const arrived = await join('user', 'ann', '--no-json')
+  expect(arrived).toContain('Your transfer has arrived')
+  expect(arrived).not.toMatch(/IBAN|payto:|█/)
   await list()
   await certify()
   const first = readJson(certificates)
