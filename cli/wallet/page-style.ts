@@ -13,7 +13,7 @@ section { margin-top: 1.25rem; padding-top: 1rem; border-top: 1px solid var(--li
 p { margin: 0.75rem 0; }
 a, .site { color: var(--first); }
 :focus-visible { outline: 2px solid var(--first); outline-offset: 2px; }
-h1:focus-visible { outline: none; }
+h1:focus-visible, .problem p:focus-visible { outline: none; }
 small { display: block; font-size: 0.85rem; }
 small, dt, .muted { color: var(--muted); }
 .amount { margin: 0; font-size: 2.4rem; font-weight: 700; letter-spacing: -0.02em; }

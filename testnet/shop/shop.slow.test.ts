@@ -244,7 +244,7 @@ describe.skipIf(!chromium)(`a person in a browser${chromiumNote}`, { timeout: 12
     expect(await reader.fits('problem')).toBe(true)
     expect(['moved', 'long', 'missing'].map(id => sold(`/a/${id}`))).toEqual([[2], [2], []])
     await reader.clicks('Try again')
-    await reader.sees('could not deliver this page')
+    expect(await reader.isAsked()).toContain('Your last attempt has failed')
     await reader.follows(`${honest}/a/größe\u202e/é`)
     expect(await reader.isAsked()).toContain('/a/größe%E2%80%AE/é')
   })

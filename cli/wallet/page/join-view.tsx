@@ -1,7 +1,7 @@
 // Shown until this browser has an account.
 import type { JSX } from 'preact'
 import { join, type Standing, standing, startOver } from './joining.ts'
-import { Delay, Problem, Title, Transfer, useRepeat, useWork, Waiting, WayBack, type Work } from './parts.tsx'
+import { Delay, inFours, Problem, Title, Transfer, useRepeat, useWork, Waiting, WayBack, type Work } from './parts.tsx'
 import { settings } from './settings.ts'
 
 type Joining = Work<Standing | undefined>
@@ -51,13 +51,18 @@ function Applied({ work, now }: { readonly work: Joining; readonly now: Standing
     : 'Transfer any amount with this reference. It becomes your balance.'
   return (
     <>
-      <Title>{state === 'paid' ? 'Your transfer has arrived' : 'Waiting for your transfer'}</Title>
+      <Title key={state}>{state === 'paid' ? 'Your transfer has arrived' : 'Waiting for your transfer'}</Title>
       {isFromOtherTab && <p class="notice">You have made this application in another tab, so it still stands.</p>}
       <p>
-        {state === 'unpaid' && transfer && toDo} Your account usually opens within a day. You can close this page
-        meanwhile.
+        {state === 'paid' ? 'You need not transfer again.' : transfer && toDo} Your account usually opens within a day.
+        You can close this page meanwhile.
       </p>
-      {transfer && <Transfer order={transfer} />}
+      {transfer && state === 'unpaid' && <Transfer order={transfer} />}
+      {transfer && state === 'paid' && isReplacement && (
+        <p>
+          Tell the operator this reference: <strong class="name">{inFours(transfer.reference)}</strong>
+        </p>
+      )}
       <button type="button" onClick={() => work.run(standing)}>
         Check now
       </button>

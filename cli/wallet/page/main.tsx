@@ -2,13 +2,14 @@
 import { type JSX, render } from 'preact'
 import { HomeView } from './home-view.tsx'
 import { WithAccount } from './join-view.tsx'
+import { Title } from './parts.tsx'
 import { PayView } from './pay-view.tsx'
 
 function Page(): JSX.Element {
   // Static files cannot forbid frames by a header, and a site could cover a framed wallet with its own text.
-  if (window.top !== window) return <p role="alert">This wallet does not work inside another page.</p>
+  if (window.top !== window) return <Title>This wallet does not work inside another page.</Title>
   if (!window.isSecureContext || !navigator.locks || !URL.canParse || !AbortSignal.any)
-    return <p role="alert">This wallet needs a recent browser, and an address that begins with https.</p>
+    return <Title>This wallet needs a recent browser, and an address that begins with https.</Title>
   const link = location.hash
   return <WithAccount>{link.startsWith('#pay=') ? <PayView link={link} /> : <HomeView />}</WithAccount>
 }

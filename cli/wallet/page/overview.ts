@@ -16,7 +16,7 @@ export interface Bought {
   readonly url: string | undefined
   readonly vendor: string
   readonly price: string
-  /** Empty if it is paid. */
+  /** Empty if it is paid, and nothing of it is refunded. */
   readonly note: string
 }
 
@@ -56,6 +56,7 @@ export interface Overview {
 }
 
 const entriesShown = 200
+const refundsKept = 1_000
 
 async function overviewOf({ wallet, store }: Session, heard: Heard): Promise<Overview> {
   const { state, home } = wallet
@@ -64,13 +65,19 @@ async function overviewOf({ wallet, store }: Session, heard: Heard): Promise<Ove
   const unchecked = worthOf(state.tokensIn('unchecked'))
   const spent = heard.hasRecovered ? unchecked : 0n
   const waiting = worthOf([...state.usable].filter(token => token.state.kind !== 'free')) - spent
+  const noteOn = ({ state, digest, payment }: PaymentEntry): string => {
+    const refunds = (store.records.refunds ?? []).filter(refund => refund.payment === digest)
+    const refunded = refunds.reduce((sum, { amount }) => sum + amount, 0n)
+    if (refunded > 0n) return refunded < payment.details.price ? `${text(refunded)} refunded` : 'refunded'
+    return isPaid(state) ? '' : state === 'open' ? 'not confirmed yet' : 'not charged'
+  }
   const boughtOf = (entry: PaymentEntry): Bought => ({
     time: entry.time,
     page: new URL(entry.vendor.url).host + readable(itemOfEntry(entry).split(' ')[1] ?? ''),
     url: callOf(wallet, { site: entry.vendor.url, item: itemOfEntry(entry) }, 0)?.url,
     vendor: entry.vendor.name,
     price: text(entry.payment.details.price),
-    note: isPaid(entry.state) ? '' : entry.state === 'open' ? 'not confirmed yet' : 'not charged',
+    note: noteOn(entry),
   })
   const withLimits = async (allowance: Allowance) => {
     const spent = `Spent in the last day, with or without asking: ${text(await spentAt(wallet, allowance.site))}`
@@ -98,12 +105,14 @@ async function overviewOf({ wallet, store }: Session, heard: Heard): Promise<Ove
 }
 
 async function recovered(session: Session): Promise<Overview> {
-  const { wallet } = session
+  const { wallet, store } = session
   const { problem } = await wallet.recover(true)
   let shutOut: Trouble | undefined
   const account = await wallet.account({ limitMs: silentMs }).catch((error): undefined => {
     shutOut = shutOutBy(error, wallet.home)
   })
+  const refunds = account ? await wallet.refunds(refundsKept, { limitMs: silentMs }).catch(() => []) : []
+  if (refunds.length > 0) await store.keep({ refunds })
   const balance = String(account?.balance)
   const silent = silentServices()
   return overviewOf(session, {

@@ -110,9 +110,16 @@ export function Problem({
   const details = detailsOf(error)
   // Without a wallet, only the page's start leads on. It keeps the link to what the reader wanted to buy.
   const isGone = error instanceof Trouble && error.kind === 'no_wallet'
+  const sentence = useRef<HTMLParagraphElement>(null)
+  // If the control that the reader has used is gone or disabled, the browser has dropped the focus to the body.
+  useLayoutEffect(() => {
+    if (document.activeElement === document.body) sentence.current?.focus()
+  }, [])
   return (
     <div class="problem">
-      <p role="alert">{sentenceFor(error)}</p>
+      <p role="alert" ref={sentence} tabIndex={-1}>
+        {sentenceFor(error)}
+      </p>
       {(retry || isGone) && (
         <button type="button" onClick={isGone ? () => location.reload() : retry}>
           {isGone ? 'Set up a wallet' : 'Try again'}
@@ -153,7 +160,7 @@ function QrCode({ text }: { readonly text: string }): JSX.Element {
   )
 }
 
-const inFours = (text: string): string => text.replace(/.{4}(?=.)/g, '$& ')
+export const inFours = (text: string): string => text.replace(/.{4}(?=.)/g, '$& ')
 
 export function Transfer({ order }: { readonly order: TransferOrder }): JSX.Element {
   const { holder, iban, bic, reference, payto, epc } = order

@@ -2,14 +2,17 @@
 import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import { Delay, Facts, linkedPage, Problem, Title, useWork, Waiting, WayBack } from './parts.tsx'
-import { beginPurchase, confirmPurchase, pageIn, type Question, type Step } from './purchase.ts'
+import { beginPurchase, confirmPurchase, offerAt, pageIn, type Question, type Step } from './purchase.ts'
 import { readable } from './sentences.ts'
+import { knownAmountText } from './session.ts'
 import { beginWait } from './silence.ts'
 
 const warnings: Record<NonNullable<Question['warning']>, string> = {
   pass_ended: 'You have bought this page before, and that time has run out.',
   pass_refused:
     'You have paid for this page already, but the site does not open it. Unless you were refunded, ask the seller before you pay again.',
+  uncharged:
+    'Your last attempt has failed, and the site says that it charges nothing for it. That money stays set aside for a short while.',
   moved: 'The address that you came from only leads to this page, and the site says that it charges nothing for that.',
   old_copy:
     'This browser has gone back to older data, so your wallet cannot tell whether you have bought this page before.',
@@ -54,12 +57,16 @@ function durationText(seconds: number): string {
   return new Intl.NumberFormat('en', { style: 'unit', unit, unitDisplay: 'long' }).format(Math.floor(seconds / length))
 }
 
+function pathOf({ pathname, search }: URL): string {
+  const path = readable(pathname + search)
+  return path.length > 120 ? `${path.slice(0, 120)}…` : path
+}
+
 function Asking({ question, pay }: { readonly question: Question; pay(allows: boolean): void }): JSX.Element {
   const { offer, priceText, warning, verdict = 'not_allowed', allowance } = question
   const { url, vendor, passSeconds, settlesFirst } = offer
   const [allows, setAllows] = useState(allowance?.isGranted === true)
   const isArmed = useArming()
-  const path = readable(url.pathname + url.search)
   return (
     <>
       <Title>
@@ -69,7 +76,7 @@ function Asking({ question, pay }: { readonly question: Question; pay(allows: bo
       <Facts
         of={{
           Seller: vendor,
-          Page: path.length > 120 ? `${path.slice(0, 120)}…` : path,
+          Page: pathOf(url),
           'Open for': durationText(passSeconds),
         }}
       />
@@ -105,22 +112,35 @@ function comesFrom({ origin }: URL, link: string): boolean {
 /** `link` is the fragment `#pay=URL`. */
 export function PayView({ link }: { readonly link: string }): JSX.Element {
   const page = linkedPage()
+  // What is being bought, as far as it is known. After a redirect, that is no longer the link's page.
+  const [wanted, setWanted] = useState<{ readonly url: URL; readonly priceText?: string | undefined }>()
   const leaving = async (next: Promise<Step>): Promise<Step> => {
     const step = await next
-    if ('question' in step) return step
+    if ('question' in step) {
+      setWanted({ url: step.question.offer.url, priceText: step.question.priceText })
+      return step
+    }
     // The browser shows this page until the site answers.
     beginWait('server')
     location.replace(step.address + new URL(page).hash)
     return step
   }
   const begin = async (isFirst: boolean): Promise<Step> => {
-    const url = pageIn(page)
-    return leaving(beginPurchase(url, isFirst && comesFrom(url, link)))
+    const url = wanted?.url ?? pageIn(page)
+    const isFromSite = isFirst && comesFrom(url, link)
+    setWanted(wanted ?? { url })
+    const offer = await offerAt(url)
+    return leaving(beginPurchase(offer, isFromSite)).catch(async error => {
+      setWanted({ url, priceText: await knownAmountText(offer.price) })
+      throw error
+    })
   }
   const { result, failure, isBusy, run } = useWork(() => begin(true))
   if (failure)
     return (
       <>
+        <Title>The page has not opened</Title>
+        {wanted && <Facts of={{ Site: wanted.url.host, Page: pathOf(wanted.url), Price: wanted.priceText }} />}
         <Problem error={failure.error} retry={() => run(() => begin(false))} />
         <WayBack />
       </>

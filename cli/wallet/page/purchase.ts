@@ -1,7 +1,8 @@
 // Buys a page. The link to the wallet brings only a URL, and all else comes from that URL's own answer.
 // U20 The wallet pays only the terms that it has shown, and only for an item that names the URL.
 // U21 A page's payments are numbered, and each number is an idempotency key with one payment. The next one is signed only
-//    after a click, and once the last one is rejected or the site no longer takes its pass.
+//    after a click, and once the last one is rejected or the site no longer takes its pass. It also suffices if the site
+//    says that it will never present the last one, and the auditor has not seen it (U11).
 //
 // So a page that two browser tabs buy is paid once, and the next visit finishes the payment of a tab that was closed.
 // If the page is missing or fails, its price is set aside until the payment's deadline. The wallet talks only to its
@@ -15,10 +16,10 @@ import { serviceNamed } from '../../../node/common/party/services.ts'
 import { deadline } from '../../../node/common/runtime/deadline.ts'
 import { atMost } from '../../../node/common/runtime/timers.ts'
 import { isOpenEntry, type PaymentEntry } from '../../../node/wallet/entries.ts'
-import { discard, type PaidAnswer } from '../../../node/wallet/http/paid-answer.ts'
+import { discard, isUsedUp, type PaidAnswer } from '../../../node/wallet/http/paid-answer.ts'
 import { sendPayment } from '../../../node/wallet/http/payment-sender.ts'
 import { keyDigest, RepeatableRequest } from '../../../node/wallet/http/repeatable-request.ts'
-import { isPaid } from '../../../node/wallet/rules.ts'
+import { isPaid, worthOf } from '../../../node/wallet/rules.ts'
 import type { KeyedCall } from '../../../node/wallet/store.ts'
 import type { WalletCore } from '../../../node/wallet/wallet.ts'
 import { MupibError } from '../../../proto/errors.ts'
@@ -38,7 +39,8 @@ import { allowanceOf, dailyBudgetOf, isSmall, setAllowance, topUpOf, type Verdic
 import { Trouble, type TroubleKind } from './sentences.ts'
 import { isUnfinished, readClock, type Session, withWallet } from './session.ts'
 import { network, settings } from './settings.ts'
-import { answerOf, beginWait, silentParties } from './silence.ts'
+import { answerOf, beginWait, type Party, silentParties } from './silence.ts'
+import { withStore } from './store.ts'
 
 /** What a site asks for a page. */
 export interface Offer extends Terms {
@@ -57,7 +59,7 @@ export interface Question {
   readonly number: number
   readonly priceText: string
   /** Why this may be a second purchase, or looks like one. */
-  readonly warning: 'pass_ended' | 'pass_refused' | 'old_copy' | 'moved' | undefined
+  readonly warning: 'pass_ended' | 'pass_refused' | 'uncharged' | 'old_copy' | 'moved' | undefined
   /** What the site's allowance says to this price. */
   readonly verdict?: Verdict
   /** The allowance that the reader can grant, if the price is small. */
@@ -92,7 +94,7 @@ export function pageIn(link: string): URL {
   return url
 }
 
-async function offerAt(url: URL): Promise<Offer> {
+export async function offerAt(url: URL): Promise<Offer> {
   const { status, headers } = await headAt(url)
   const required = headers.get(headerNames.required)
   if (status !== 402 || required === null) throw new Trouble('not_for_sale')
@@ -137,8 +139,23 @@ const requestFor = (url: string, idempotencyKey: string): Promise<RepeatableRequ
 async function sign(wallet: WalletCore, offer: Offer, number: number): Promise<void> {
   const { url, digest, key } = await requestFor(offer.url.href, keyOf(offer, number))
   const limits = { maxPrice: offer.price, budget: undefined, topUp: topUpOf(wallet) }
+  await wallet.calls.freeOverdueTokens()
   await wallet.calls.sign({ accepted: offer.accepted }, limits, { url, request: digest, key })
 }
+
+/** Returns what to tell the reader if only the money that is set aside keeps the wallet from paying a price. */
+async function setAsideTrouble(wallet: WalletCore, price: bigint): Promise<Trouble | undefined> {
+  const aside = [...wallet.state.usable].filter(({ state }) => state.kind !== 'free')
+  if (aside.length === 0) return undefined
+  const { balance } = await wallet.account({ limitMs: silentMs })
+  if (BigInt(String(balance)) + worthOf([...aside, ...wallet.state.tokensIn('free')]) < price) return undefined
+  const waits = wallet.state.openEntries.filter(entry => entry.kind === 'payment').map(waitMsOf)
+  return new Trouble('set_aside', undefined, Math.max(0, ...waits))
+}
+
+/** Returns for how long a site can still take a payment. */
+const waitMsOf = ({ state, payment }: PaymentEntry): number =>
+  state === 'open' ? payment.details.deadline - Date.now() : 0
 
 /**
  * Finds out who keeps a payment waiting. It may be the paywall, the auditor or the server behind the paywall, so the
@@ -152,16 +169,22 @@ async function watchDelay({ url }: Offer, sending: Promise<unknown>): Promise<vo
   }
 }
 
-/** Returns whom to blame if this answer, or the error in its place, has left the payment unpaid. */
-function troubleOf(answer: PaidAnswer | Error): TroubleKind {
+/**
+ * Returns whom to blame if this answer, or the error in its place, has left the payment unpaid. `silent` are those who
+ * were silent when the sending ended, or are now. An auditor that has caused the delay may be back by now.
+ */
+function troubleOf(answer: PaidAnswer | Error, silent: readonly Party[], { authorization }: PaymentEntry): TroubleKind {
   if (answer instanceof Error) {
-    const isPending = (answer as MupibError).code === 'payment_pending' || silentParties().includes('auditor')
+    if (authorization?.statement.answer === 'pending' && !silent.includes('auditor')) return ['ledger']
+    const isPending = (answer as MupibError).code === 'payment_pending' || silent.includes('auditor')
     return [isPending ? 'auditor' : 'site']
   }
   const { errorReason, extra } = answer.report ?? {}
   if (extra?.reason === 'auditor_down') return ['auditor']
   if (errorReason === 'payment_declined') return extra?.reason === 'deadline_passed' ? ['auditor'] : 'declined'
-  if (errorReason !== 'not_charged') return silentParties().includes('auditor') ? ['auditor'] : 'undecided'
+  // A site repeats its failure for a payment that is used up, and only the auditor can let the wallet go on (U21).
+  if (silent.includes('auditor') && (errorReason !== 'not_charged' || isUsedUp(answer))) return ['auditor']
+  if (errorReason !== 'not_charged') return 'undecided'
   if (extra?.reason === 'redirect' || extra?.reason === 'deadline_too_soon') return extra.reason
   return [404, 410].includes(answer.response.status) ? 'no_page' : 'page_failed'
 }
@@ -170,6 +193,8 @@ interface Sent {
   readonly entry: PaymentEntry
   /** What to tell the reader unless the payment is paid. */
   readonly trouble: Trouble
+  /** The site says that it will never present the payment, and the auditor has not seen it. */
+  readonly isWaived?: boolean
   /** The page to which the site has redirected free of charge. */
   readonly movedTo?: string | null | undefined
 }
@@ -184,16 +209,17 @@ async function send(wallet: WalletCore, offer: Offer, number: number): Promise<S
   )
   void watchDelay(offer, sending)
   const answer = await sending
+  const silent = silentParties()
   const response = answer instanceof Error ? undefined : answer.response
   await discard(response)
   await wallet.state.written()
   // A browser hides the receipt that comes with a redirect, and a site may send none. The auditor knows in any case.
-  const { entry } = await wallet.calls.inquire(stored())
+  const { entry, problem } = await wallet.calls.inquire(stored())
   const cause = response ? entry.authorization?.statement.reason : answer
-  const waitMs = entry.state === 'open' ? entry.payment.details.deadline - Date.now() : 0
   return {
     entry,
-    trouble: new Trouble(troubleOf(answer), cause, waitMs),
+    trouble: new Trouble(troubleOf(answer, [...silent, ...silentParties()], entry), cause, waitMsOf(entry)),
+    isWaived: !(answer instanceof Error) && isUsedUp(answer) && problem?.code === 'too_early',
     movedTo: response?.headers.get(passHeaders.movedTo),
   }
 }
@@ -231,16 +257,18 @@ async function look(session: Session, offer: Offer): Promise<Step> {
   await checkVendor(wallet, offer)
   if (isUnfinished(wallet) || wallet.state.tokensIn('unchecked').length > 0) await wallet.recover(false)
   const number = nextNumber(wallet, offer)
+  let warning: Question['warning']
   for (let earlier = number - 1; earlier >= 0; earlier--) {
-    const { entry, trouble } = await send(wallet, offer, earlier)
-    if (entry.state === 'open') throw trouble
+    const { entry, trouble, isWaived } = await send(wallet, offer, earlier)
+    if (isWaived) warning = 'uncharged'
+    else if (entry.state === 'open') throw trouble
     if (!isPaid(entry.state)) continue
     const address = await addressFor(wallet, offer, earlier, entry)
     if (address) return { address }
     const hasEnded = Date.now() > entry.time + 1_000 * offer.passSeconds
     return { question: questionOf(session, offer, number, hasEnded ? 'pass_ended' : 'pass_refused') }
   }
-  return { question: questionOf(session, offer, number) }
+  return { question: questionOf(session, offer, number, warning) }
 }
 
 /** Goes on at the page to which a site has redirected. It has terms of its own, so it needs a click of its own (U20). */
@@ -260,7 +288,10 @@ async function buy(session: Session, { offer, number }: Question): Promise<Step>
     const address = await addressFor(wallet, offer, number, entry)
     return address ? { address } : { question: questionOf(session, offer, number + 1, 'pass_refused') }
   } catch (error) {
-    if ((error as MupibError).code !== 'store_behind') throw error
+    const { code } = error as MupibError
+    if (code === 'insufficient_funds' || code === 'insufficient_tokens')
+      throw (await setAsideTrouble(wallet, offer.price)) ?? error
+    if (code !== 'store_behind') throw error
     // The old tokens stay unchecked for some minutes. The next click pays with new ones.
     await wallet.recover(true)
     return { question: questionOf(session, offer, number, 'old_copy') }
@@ -268,8 +299,7 @@ async function buy(session: Session, { offer, number }: Question): Promise<Step>
 }
 
 /** Takes the first step for a page. Pays only if the reader comes straight from its site, and has allowed that. */
-export async function beginPurchase(url: URL, isFromSite: boolean): Promise<Step> {
-  const offer = await offerAt(url)
+export function beginPurchase(offer: Offer, isFromSite: boolean): Promise<Step> {
   return withWallet(async session => {
     const step = await look(session, offer)
     if (!('question' in step) || step.question.number > 0 || step.question.warning) return step
@@ -285,15 +315,19 @@ const shownFields = ['vendor', 'certificate', 'price', 'item', 'passSeconds', 's
 /** Pays after a click, and grants or ends the site's allowance. */
 export async function confirmPurchase(question: Question, allows: boolean): Promise<Step> {
   const { offer, number, allowance } = question
+  // The reader's choice is stored first, so that it holds whatever becomes of the payment.
+  if (allowance && (allows || allowance.isGranted))
+    await withStore(store => {
+      // A box that was ticked from the start grants nothing: the reader may have ended that allowance in another tab.
+      const ticked = allowance.isGranted ? allowanceOf(store, offer) : allowance
+      return setAllowance(store, offer, allows ? ticked?.maxPrice : undefined)
+    })
   // A site would refuse a payment on its former terms, and the tokens would be tied up until the deadline.
   const present = await offerAt(offer.url)
   if (shownFields.some(field => present[field] !== offer[field])) throw new Trouble('terms_changed')
   return withWallet(async session => {
     // Another browser tab has paid for the page meanwhile.
     if (nextNumber(session.wallet, offer) !== number) return look(session, offer)
-    if (allowance?.isGranted && !allows) await setAllowance(session.store, offer)
-    const step = await buy(session, question)
-    if (allowance && allows && 'address' in step) await setAllowance(session.store, offer, allowance.maxPrice)
-    return step
+    return buy(session, question)
   })
 }

@@ -65,6 +65,8 @@ const ofTroubles = {
   bad_terms: badTerms,
   bad_vendor: 'The site cannot prove who the seller is. Nothing was paid.',
   terms_changed: 'The site has changed its offer since you saw it. Nothing was paid.',
+  set_aside:
+    'Nothing was paid for this page, because some of your money is set aside until an earlier payment is decided.',
   declined: 'The payment was declined, and you were not charged.',
   undecided: 'The site has not delivered the page or confirmed the payment. You will not pay twice.',
   no_page: 'This page does not exist. The site says that it charges nothing for it.',

@@ -10,6 +10,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { exchangeWithOwner } from '../../../node/common/http/failover.ts'
 import { CertificateChecks } from '../../../node/common/http/identity.ts'
 import { nonceBytes, timeRequest, verifyReply } from '../../../node/common/http/signed-http.ts'
+import { amountText } from '../../../node/common/party/currency.ts'
 import { withCharters } from '../../../node/common/party/members/charters.ts'
 import { loadCharters } from '../../../node/common/party/members/member-registry.ts'
 import type { MemberRole } from '../../../node/common/party/party-home.ts'
@@ -140,6 +141,10 @@ export const peekAtWallet = <T>(read: (session: Session) => Promise<T>): Promise
     const identity = identityIn(store)
     return onWallet(homeOf(identity, identity.certificate), store, read)
   })
+
+/** Formats an amount without asking anybody. Returns undefined if the wallet cannot open by itself. */
+export const knownAmountText = (amount: bigint): Promise<string | undefined> =>
+  peekAtWallet(async ({ wallet }) => amountText(wallet.home, amount)).catch(() => undefined)
 
 /** Returns whether a closed browser tab has left an order, a payment or a return undecided. */
 export const isUnfinished = ({ state }: WalletCore): boolean =>

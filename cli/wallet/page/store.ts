@@ -9,6 +9,7 @@ import { toLatin1 } from '../../../proto/bytes.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import type { Joined } from '../../../proto/joining/applicant.ts'
 import type { Wish } from '../../../proto/joining/application.ts'
+import type { Refund } from '../../../proto/payment/refund.ts'
 import { network } from './settings.ts'
 import { beginWait } from './silence.ts'
 
@@ -30,13 +31,15 @@ export interface Allowance {
   readonly site: string
   readonly vendor: string
   readonly maxPrice: bigint
-  /** When the reader last paid this site with a click, in milliseconds since 1970. */
+  /** When the reader last confirmed a payment at this site, in milliseconds since 1970. */
   readonly confirmedAt: number
 }
 
 interface Records {
   readonly identity?: Identity | undefined
   readonly allowances?: readonly Allowance[]
+  /** What vendors have paid back, as the bank has last listed it. */
+  readonly refunds?: readonly Refund[]
   /** The network's time minus the device's, as last agreed. */
   readonly clockOffsetMs?: number
 }

@@ -174,3 +174,22 @@ export const loggingAs = (name: string): string => `{
     said = text
   }, 100)
 }`
+
+/** A script that gives the page `skipTime(ms)`, which advances its monotonic clock, and runs the timers that are then due. */
+export const withSkipTime: string = `{
+  const [now, set, clear] = [performance.now.bind(performance), setTimeout, clearTimeout]
+  const timers = new Map()
+  let skipped = 0
+  performance.now = () => now() + skipped
+  clearTimeout = id => { timers.delete(Number(id)); clear(id) }
+  setTimeout = (run, ms = 0) => {
+    const fire = () => { clearTimeout(id); run() }
+    const id = set(fire, ms)
+    timers.set(id, { at: performance.now() + ms, fire })
+    return id
+  }
+  window.skipTime = ms => {
+    skipped += ms
+    for (const { at, fire } of timers.values()) if (at <= performance.now()) fire()
+  }
+}`
