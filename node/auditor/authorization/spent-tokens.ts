@@ -88,12 +88,9 @@ export class SpentTokens {
     if (tokens.some(({ group }) => toHex(group.holder) !== user))
       throw new MupibError('holder_mismatch', 'only their holder reports tokens as returned', { field: 'holder' })
     // One signature for each row is enough to keep a user from filling the store with rows of made-up tokens.
-    if (
-      !byRow(tokens)
-        .values()
-        .every(([first]) => isSigned(this.#context.home, first!))
-    )
-      throw new MupibError('bad_signature', 'no known bank has signed these tokens', { field: 'tokens' })
+    for (const [first] of byRow(tokens).values())
+      if (!isSigned(this.#context.home, first!))
+        throw new MupibError('bad_signature', 'no known bank has signed these tokens', { field: 'tokens' })
     return this.#mark(user, tokens)
   }
 
