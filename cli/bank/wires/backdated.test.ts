@@ -5,8 +5,8 @@ import { asReport } from './testing/statements.ts'
 
 const monday = '2027-01-11'
 const kinds = [
-  { kind: 'with', references: ['R1', 'R2', 'R3'], reason: 'late' },
-  { kind: 'without', references: [], reason: 'maybe_repeat' },
+  { kind: 'with', references: ['R1', 'R2', 'R3'] },
+  { kind: 'without', references: [] },
 ]
 
 /** Alice has paid 10 on Monday. Wednesday's statement is to have a second such credit, dated Monday. */
@@ -34,7 +34,7 @@ it.for(kinds)('BW20: a backdated credit that equals a booked one counts once, $k
     kind.references,
   )
   await cli('import', day(13, 13, [backdated], { made: '2027-01-13T12:00Z' }))
-  expect([await balances(), await reasons()]).toEqual([{ alice: 10, kiosk: 3 }, [`10 ${kind.reason}`]])
+  expect([await balances(), await reasons()]).toEqual([{ alice: 10, kiosk: 3 }, ['10 maybe_repeat']])
   await decide('assign', (await cli('unmatched'))[0].id, 'alice')
 
   const last = to('shop', 1, { date: '2027-01-13' })
@@ -51,7 +51,7 @@ it('BW20: an export of the days before a statement may have its backdated credit
   await cli('import', day(13, 13, [backdated]))
   await cli('import', day(12, 0, [first, backdated, second], { from: '2027-01-01', made: '2027-01-14T08:00Z' }))
   await cli('import', day(14, 23, []))
-  expect(await reasons()).toEqual(['10 late'])
+  expect(await reasons()).toEqual(['10 maybe_repeat'])
   expect((await books()).realAccount).toMatchObject({ surplus: '0', gaps: [], unconfirmed: [] })
 })
 
@@ -68,4 +68,10 @@ it('BW20: a backdated credit hides no skipped number, and a report does not cred
   expect(await refusal('import', day(14, 13, [backdated], { sequence: 4 }))).toMatchObject({ reason: 'gap_in_numbers' })
   await cli('import', keep(asReport(text(13, 13, [backdated]))))
   expect(await balances()).toEqual({ alice: 10, kiosk: 3 })
+})
+
+it('BW20: a credit that is dated on the last booked day does not wait', async () => {
+  const { cli, day, to, balances, reasons } = await afterTuesday()
+  await cli('import', day(13, 13, [to('shop', 7, { date: '2027-01-12' })]))
+  expect([await balances(), await reasons()]).toEqual([{ alice: 10, kiosk: 3, shop: 7 }, []])
 })

@@ -10,9 +10,14 @@ import { History, seedsIn } from './testing/histories.ts'
 import { inMemory } from './testing/in-memory.ts'
 import { bankWithRealAccount, payeeIban } from './testing/world.ts'
 
-const seeds = seedsIn(
-  process.env.HISTORY_SEEDS ?? '1-400,3569,4167,5493,6370,512438,513719,518185,521783,706689,717926,722597,803443',
-)
+const kinds = [
+  {
+    rules: 'BW6, BW11, BW12, BW18, BW19',
+    backdates: false,
+    seeds: '1-400,3569,4167,5493,6370,512438,513719,518185,521783,706689,717926,722597,803443',
+  },
+  { rules: 'BW20', backdates: true, seeds: '1-60,119,128,224,314,356,1543' },
+]
 const sum = rows => rows.reduce((total, { amount }) => total + Number(amount), 0)
 
 /** A bank with two customers and two pending payouts, of which each history gets a copy in memory. */
@@ -47,8 +52,8 @@ const describePage = ({ head, wires }) => {
 }
 
 /** Imports a history's files, checks the property, and returns what the operator had to do beyond importing them. */
-async function play(seed, { cast, copy, read, parties }, log) {
-  const history = new History(seed, cast)
+async function play(seed, { cast, copy, read, parties }, log, backdates) {
+  const history = new History(seed, cast, backdates)
   const { habits, movements } = history
   const { books, bank } = await copy()
   const { wires: store } = books.context
@@ -90,11 +95,12 @@ async function play(seed, { cast, copy, read, parties }, log) {
   // The operator names the refused files again, now that the statements before them are there.
   const left = await load(refused)
   // ISO 20022 requires the time at which a file was made. Without it, only an export tells which file of a day is the newest.
-  if (habits.hasTimes) expect(left, 'what stays refused').toEqual([])
+  // If an export has brought a backdated entry before its statement, the statement may be refused, and the next export settles that.
+  if (habits.hasTimes && !backdates) expect(left, 'what stays refused').toEqual([])
   // Two pairs of histories have the very same files, so no import can be right in both. In the first pair, a statement has
   // the references of the one before it, and passes for a copy. Only an export then shows that it is none.
   const looksLikeCopy = !['none', 'unique'].includes(habits.references) && history.hasLookalike(true)
-  if (looksLikeCopy || !habits.hasTimes)
+  if (looksLikeCopy || !habits.hasTimes || backdates)
     expect(await load([history.wholeExport()]), 'the export is refused').toEqual([])
 
   const { wires } = await bank.list({})
@@ -105,7 +111,8 @@ async function play(seed, { cast, copy, read, parties }, log) {
   expect((await books.books()).check.faults).toEqual([])
 
   // In the second pair, a statement looks like an export that repeats a file under other references, and has to wait.
-  const isOrderly = habits.references === 'unique' && !habits.moves && habits.arrival === 'in order' && habits.hasTimes
+  const isOrderly =
+    !backdates && habits.references === 'unique' && !habits.moves && habits.arrival === 'in order' && habits.hasTimes
   const looksLikeExport = isOrderly && history.hasLookalike(false)
   const waiting = wires.filter(({ reason }) => reason)
   if (isOrderly && !looksLikeExport) expect([waiting, await store.allEarly()], 'what waits').toEqual([[], []])
@@ -114,12 +121,14 @@ async function play(seed, { cast, copy, read, parties }, log) {
   return { refused: refused.length > 0, hasTimes: habits.hasTimes, inDoubt, looksLikeCopy, isOrderly, looksLikeExport }
 }
 
-it('BW6, BW11, BW12, BW18, BW19: no credit is booked twice or lost', { timeout: 3_600_000 }, async () => {
+it.for(kinds)('$rules: no credit is booked twice or lost', { timeout: 3_600_000 }, async ({ backdates, seeds }) => {
   const world = await template()
   const [failures, counts] = [[], {}]
-  for (const seed of seeds) {
+  for (const seed of seedsIn(process.env.HISTORY_SEEDS ?? seeds)) {
     const log = []
-    const outcome = await play(seed, world, log).catch(({ message }) => void failures.push({ seed, message, log }))
+    const outcome = await play(seed, world, log, backdates).catch(
+      ({ message }) => void failures.push({ seed, message, log }),
+    )
     for (const [key, holds] of Object.entries(outcome ?? {})) counts[key] = (counts[key] ?? 0) + Number(holds)
   }
   if (process.env.HISTORY_SEEDS) console.log(`RESULT ${JSON.stringify({ counts, failures })}`)

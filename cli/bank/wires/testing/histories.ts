@@ -16,6 +16,8 @@ export interface Movement {
   day: number
   /** The day on which files showed it at first, if the real bank has moved it. */
   shownOn?: number
+  /** The booking day that all files give it, if the real bank has backdated it. */
+  datedOn?: number
 }
 
 /** A statement, an export or a report. */
@@ -73,14 +75,18 @@ export class History {
   readonly #days: number
   #sequence = 0
 
-  constructor(seed: number, cast: Cast) {
+  /** With `backdates`, some entries have an earlier booking day, and the files come in order. */
+  constructor(seed: number, cast: Cast, backdates = false) {
     this.#random = new Random(seed)
     this.habits = habitsOf((...choices) => this.#pick(choices))
-    this.#days = this.#pick([2, 3, 4])
+    if (backdates) this.habits = { ...this.habits, moves: false, arrival: 'in order', hasTimes: true }
+    this.#days = this.#pick([2, 3, 4]) + Number(backdates)
     for (let day = 0; day < this.#days; day++)
       for (let count = this.#random.below(5); count > 0; count--)
         this.movements.push({ number: this.movements.length + 1, day, entry: this.#entry(cast) })
     if (this.habits.moves) this.#move(cast)
+    for (const movement of backdates ? this.#finalOf(1, this.#days) : [])
+      if (this.#random.chance(0.25)) movement.datedOn = this.#random.below(movement.day)
     for (let day = 0; day < this.#days; day++) this.#live(day)
   }
 
@@ -217,7 +223,7 @@ export class History {
     const id = `${kind}-${this.downloads.length}`
     const sorted = order === 'reversed' ? shows.toReversed() : [...shows]
     if (order === 'by amount') sorted.sort((a, b) => a.entry.amount - b.entry.amount)
-    const entries = sorted.map(({ number, day, entry }, at) => {
+    const entries = sorted.map(({ number, day, datedOn = day, entry }, at) => {
       const inDay = this.#finalOf(day, day).filter(of => of.number < number).length
       const bankReference = {
         none: undefined,
@@ -227,7 +233,7 @@ export class History {
         'other in each file': `${id}-R${number}`,
         repeated: `R${day + 1}${number % 2}`,
       }[references]
-      return { ...entry, date: dateOf(day), ...(bankReference && { bankReference }) }
+      return { ...entry, date: dateOf(datedOn), ...(bankReference && { bankReference }) }
     })
     const isNumbered = kind === 'statement' ? numbers !== 'none' : kind === 'export' && numbers === 'exports too'
     const made = hasTimes || kind === 'whole' ? new Date(Date.parse(dateOf(0)) + hour * 3_600_000).toISOString() : ''

@@ -1,7 +1,9 @@
 // Gathers what placement.ts needs: the lines of a statement, and what the bank has booked around its days.
-// BW20 If a statement opens with the closing balance of an earlier one, an entry that it dates before that one's last day is
-//    backdated: the balances of its booking day lack it. It counts on the day after the earlier statement, and waits.
-//    If an export shows the entry again, it counts on that same day, so that it pairs with its wire.
+// BW20 If a statement opens with the closing balance of an earlier one, an entry that it dates into or before that one's days
+//    is backdated: the balances of its booking day lack it. It counts on the day after the earlier statement, also in an
+//    export that shows it again. It waits if it is late, or if its booking day has an equal entry.
+// Limit: If an export by booking day brings a backdated entry before its statement does, the bank may refuse that statement
+// until it gets an export of both days, and may list a gap of the entry's amount.
 import { MupibError } from '../../../../proto/errors.ts'
 import { groupBy } from '../../../common/runtime/lists.ts'
 import type { Context } from '../../context.ts'
@@ -160,7 +162,12 @@ const endOf = (pages: Paged): Omit<Statement, 'lines'> => ({
 /** BW20. Moves each backdated line to the day on which it counts. */
 function withBackdated(incoming: Incoming, own: Statement, others: readonly Statement[], booked: Booked[]): Incoming {
   const [{ opening, openingDate }, { closingDate }] = [own.first, own.last]
-  const earlier = others.filter(({ last }) => last.closing === opening && last.closingDate <= openingDate)
+  // A real bank that splits a day may date all its statements alike. One that opens with another balance is no copy.
+  const isOfSameDay = ({ first, last }: Statement): boolean =>
+    first.openingDate === openingDate && last.closingDate === closingDate && first.opening !== opening
+  const earlier = others.filter(
+    of => of.last.closing === opening && (of.last.closingDate <= openingDate || isOfSameDay(of)),
+  )
   const continued = earlier.reduce((day, { last }) => laterOf(day, last.closingDate), '')
   const covered = groupBy(booked, ({ day, wire }) => (day < openingDate ? '' : wire.countsOn ? 'backdated' : 'plain'))
   const backdated = covered.get('backdated')?.map(line => ({ ...line, day: line.wire.date }))
@@ -170,7 +177,8 @@ function withBackdated(incoming: Incoming, own: Statement, others: readonly Stat
     const known = twin?.wire.countsOn
     // An export that ends before that day need not have the entry, so only the real bank's reference shows that it does.
     const isKnown = known && (known <= closingDate || haveSameReference(line, twin))
-    const day = isKnown ? known : line.day < continued && firstDayOf(continued, closingDate)
+    const isBackdated = line.day < continued || (line.day === continued && continued < openingDate)
+    const day = isKnown ? known : isBackdated && firstDayOf(continued, closingDate)
     return day ? { ...line, day, wire: { ...line.wire, countsOn: day } } : line
   }
   const pages = incoming.pages.map(page => ({ ...page, lines: page.lines.map(counted) }))

@@ -71,6 +71,9 @@ export const haveSameReference = (a: Line, b: Line): boolean =>
 export const haveOtherReferences = (line: Line, twin: Line): boolean =>
   bankReferenceOf(line.wire) !== '' && bankReferenceOf(twin.wire) !== '' && !haveSameReference(line, twin)
 
+/** Among the lines of the day on which it counts, a backdated line pairs only with one of its own booking day. */
+const dayOf = ({ day, wire }: Line): string => (day === wire.countsOn ? `${day} ${wire.date}` : day)
+
 /** From the strongest to the weakest. An empty key pairs nothing. */
 const keys: readonly ((line: Line) => string)[] = [
   ({ customer, wire }) =>
@@ -94,7 +97,7 @@ export function pair(lines: readonly Line[], booked: readonly Booked[]): Pairing
     if (left.size === 0) return pairing
     const fullKey = (line: Line): string => {
       const key = keyOf(line)
-      return key && `${line.day} ${line.amount} ${key}`
+      return key && `${dayOf(line)} ${line.amount} ${key}`
     }
     const groups = groupBy([...left].reverse(), fullKey)
     groups.delete('')
@@ -105,7 +108,7 @@ export function pair(lines: readonly Line[], booked: readonly Booked[]): Pairing
   }
   // One export may lack the texts or the details of another, so what is left pairs by the amounts of whole entries.
   const byAmount = <T extends Line>(rest: Iterable<T>): Map<string, [T, ...T[]][]> =>
-    groupBy(entriesOf(rest), entry => `${entry[0].day} ${sumOf(entry)}`)
+    groupBy(entriesOf(rest), entry => `${dayOf(entry[0])} ${sumOf(entry)}`)
   const fresh = byAmount(lines.filter(line => !twins.has(line)))
   for (const [key, entries] of byAmount(left)) pairEqual(pairing, fresh.get(key) ?? [], entries)
   return pairing

@@ -111,10 +111,8 @@ function movedFrom(
 function backdatedFrom(fresh: readonly Line[], booked: readonly Booked[]): [Line, string][] {
   const equal = groupBy(booked, ({ wire }) => `${wire.date} ${wire.amount}`)
   return fresh.flatMap((line): [Line, string][] => {
-    // Another reference tells the two apart, unless that wire has itself come out of turn, perhaps in another export.
-    const mayBe = (twin: Booked): boolean =>
-      twin.day !== line.day && !areOfTwoCustomers(line, twin) && (!!twin.wire.doubt || !haveOtherReferences(line, twin))
-    const twin = line.wire.date && equal.get(`${line.wire.date} ${line.amount}`)?.find(mayBe)
+    const twins = (line.wire.date && equal.get(`${line.wire.date} ${line.amount}`)) || []
+    const twin = twins.find(of => of.day !== line.day && !areOfTwoCustomers(line, of))
     return twin ? [[line, twin.id]] : []
   })
 }
@@ -153,7 +151,8 @@ export function place(incoming: Incoming, history: History): Placement {
   const { openingDate } = own.first
   const lacking = chain.lacking(paired)
   const doubts = new Map(chain.own.map(span => [span.day, chain.doubtOn(span)]))
-  const doubtOn = ({ day, wire }: Line): Mark['doubt'] => doubts.get(day) ?? (wire.countsOn ? 'late' : undefined)
+  const doubtOn = ({ day, wire }: Line): Mark['doubt'] =>
+    doubts.get(day) ?? (wire.countsOn && wire.date < history.day ? 'late' : undefined)
   // A line that waits anyway must not take the place of the one that has moved, unless the real bank's reference names it.
   const named = new Set([...history.references.known.values()].map(({ id }) => id))
   const unnamed = lacking.filter(({ id }) => !named.has(id))
