@@ -91,10 +91,10 @@ function resumedBy(store: WireStore, { pages, from, to }: Incoming): Position['o
 async function begin(draft: WireDraft, asked: ImportOrder, given: Incoming): Promise<Placed> {
   const { context, store } = draft
   const { open, version = 0, decisions, first, last } = draft.position
+  const resumed = resumedBy(store, given)
   const history = await historyOf(context, given)
   const { incoming } = history
   const pages = incoming.pages.filter(({ isBooked }) => !isBooked)
-  const resumed = resumedBy(store, incoming)
   // A report that has begun to be booked as a statement, as 0.4.0 booked them all, has to finish as one.
   const order = resumed ? { ...asked, isEarly: store.statement(resumed.name)!.isEarly } : asked
   const placement = order.isEarly ? { marks: placeEarly(store, incoming, history) } : place(incoming, history)
