@@ -140,7 +140,7 @@ it.for([
   const written = vi.spyOn(process.stdout, 'write').mockReturnValue(true)
   onTestFinished(() => written.mockRestore())
   const source = {
-    period: async () => ({ after: 0, last: 1, opening: [], closing }),
+    period: async () => ({ after: 0, last: 1, counts: [0, 1], opening: [], closing }),
     entries: async () => [{ number: 1, time: 1, kind: 'deposit', reference: '', postings }],
   }
   await expect(writeJournal({}, source, {}, 'csv')).rejects.toMatchObject({ code: 'store_corrupt' })

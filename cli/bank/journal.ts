@@ -19,7 +19,7 @@ import type { Output } from '../terminal/output.ts'
 
 export interface JournalSource {
   period(asked: AskedEntries): Promise<Plain<JournalPeriod>>
-  entries(range: EntryRange): Promise<Plain<JournalEntry>[]>
+  entries(range: EntryRange & Span): Promise<Plain<JournalEntry>[]>
 }
 
 /**
@@ -53,13 +53,13 @@ const asText = (text: string): string =>
   text.replace(syntax, found => Buffer.from(found).toString('hex').toUpperCase().replace(/../g, '%$&'))
 
 /**
- * Names the state of the books between two periods, by the last entry and the assets and liabilities. A period's opening
+ * Names the state of the books between two periods, by the number of entries and the assets and liabilities. A period's opening
  * has the mark of the closing before it, unless entries between them are missing, repeated, or were lost in a restore.
  */
-function markOf(entry: number, lines: Written['lines']): string {
+function markOf(count: number, lines: Written['lines']): string {
   const held = lines.filter(({ account, balance }) => balance !== 0n && account !== equity && !isResult(account))
   const text = JSON.stringify(held.map(({ account, balance }) => [account, String(balance)]))
-  return `${entry}-${sha256Hex(Buffer.from(text)).slice(0, 8)}`
+  return `${count}-${sha256Hex(Buffer.from(text)).slice(0, 8)}`
 }
 
 /**
@@ -80,15 +80,16 @@ ${date} this file must continue the one before it: if it does not, export both p
 
 /**
  * The opening entry assigns the balances of assets and liabilities, and leaves the equity to hledger, so that the files
- * of several periods can be joined. The closing entry asserts them. hledger does both in the order of dates, so no date
- * may go back, even if the party's clock did. The real bank's date is hledger's secondary date.
+ * of several periods can be joined. The closing entry asserts them. hledger does both in the order of dates, so no entry
+ * may be before the opening or after the closing. The real bank's date is hledger's secondary date.
  */
 function forHledger(currency: Currency | undefined): Format {
   const money = (amount: bigint): string => formatAmount(amount, currency)
-  let latest = 0
+  let [opened, latest] = [0, 0]
   const entryText = ({ number, time, kind, reference, bankDate, lines }: Written): string => {
     latest = Math.max(latest, time)
-    const date = isoTime(latest).slice(0, 10)
+    if (kind === 'opening') opened = time
+    const date = isoTime(number ? Math.max(time, opened) : latest).slice(0, 10)
     const head = [bankDate ? `${date}=${bankDate}` : date, number && `(${number})`, kind, asText(reference)].filter(
       Boolean,
     )
@@ -118,22 +119,23 @@ const unbalanced = (what: string): MupibError =>
   new MupibError('store_corrupt', `the journal does not balance: ${what}`, { hint: 'do not use this export' })
 
 export const shiftedNote =
-  'a restore has booked lost entries on the day of its recovery, which may be in another period than before: use no figures from before the restore with these, and export the periods since the backup again'
+  'a restore has booked the lost entries that no note or signature dates on the day of its recovery: if this period differs from a file that you have kept, export the periods since the backup again'
 
 /** Prints on stdout, and waits while its reader is behind. */
 async function print(text: string): Promise<void> {
   if (!process.stdout.write(text)) await once(process.stdout, 'drain')
 }
 
-/** Yields the entries of a range, page by page. */
+/** Yields the entries of a period, page by page. */
 export async function* pagesOf(
   output: Output,
   source: JournalSource,
+  { start, end }: Span,
   range: EntryRange,
 ): AsyncGenerator<Plain<JournalEntry>[]> {
   for (let { after, last } = range, pages = 1; after < last; pages++) {
-    const page = await source.entries({ after, last })
-    if (page.length === 0) throw unbalanced(`entry ${after + 1} is missing`)
+    const page = await source.entries({ after, last, start, end })
+    if (page.length === 0) return
     yield page
     after = page.at(-1)!.number
     if (pages % 50 === 0) output.progress(`wrote ${after - range.after} of ${last - range.after} entries`)
@@ -163,12 +165,12 @@ export async function writeJournal(output: Output, source: JournalSource, span: 
       const balance = balances.get(account)!
       return { account, amount: kind === 'opening' ? balance : 0n, balance }
     })
-    return { time, kind, reference: markOf(kind === 'opening' ? period.after : period.last, lines), lines }
+    return { time, kind, reference: markOf(period.counts[kind === 'opening' ? 0 : 1]!, lines), lines }
   }
-  const [first] = await source.entries({ after: period.after, last: Math.min(period.last, period.after + 1) })
+  const [first] = await source.entries({ ...span, after: period.after, last: Math.min(period.last, period.after + 1) })
   const end = Math.min((span.end ?? Infinity) - 1, Date.now())
   await print(format([balancesAs('opening', span.start ?? first?.time ?? end)], true))
-  for await (const page of pagesOf(output, source, period)) {
+  for await (const page of pagesOf(output, source, span, period)) {
     const entries = page.map(({ postings, ...entry }) => ({ ...entry, lines: post(balances, postings) }))
     const lopsided = entries.find(({ lines }) => lines.reduce((sum, { amount }) => sum + amount, 0n) !== 0n)
     if (lopsided) throw unbalanced(`the postings of entry ${lopsided.number} do not sum to 0`)

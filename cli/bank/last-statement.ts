@@ -18,7 +18,7 @@ const line = (value: object): string => `${JSON.stringify(value)}\n`
 
 /** Yields the lines of an account's rows, page by page. A transfer's line has the `order` that the auditor signed. */
 async function* pagesOf(accounts: AccountStore, account: AccountId): AsyncGenerator<string[]> {
-  const page = (after: number) => statementOf({ accounts }, account, after)
+  const page = (after: number) => statementOf({ accounts }, account, { after })
   for (let rows = await page(0); rows.length > 0; rows = await page(rows.at(-1)!.entry))
     yield rows.map(row => {
       const order = row.payee && statementToText(accounts.transfer(account, row.reference)!.signed)

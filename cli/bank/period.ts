@@ -1,5 +1,10 @@
 // The period of a statement: `--from` and `--to`, and the rows and balances in it.
-import { nextPageAfter, type StatementOfJson, type StatementRowJson } from '../../node/bank/api/json.ts'
+import {
+  type OpenedPageJson,
+  type StatementOfJson,
+  type StatementRowJson,
+  wholeStatement,
+} from '../../node/bank/api/json.ts'
 import type { AskedEntries, Span } from '../../node/common/party/journal/entries.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { isoTime } from '../../proto/time.ts'
@@ -50,19 +55,20 @@ export function spanOf(options: PeriodOptions): Span {
 
 /** Joins the pages of a statement in a period, after entry `since`. `page` gets the query of each. */
 export async function statementIn(
-  page: (query: { after: number; from?: number }) => Promise<StatementOfJson>,
+  page: (query: { after: number; from?: number; to?: number }) => Promise<OpenedPageJson>,
   { start, end }: Period,
   since = 0,
 ): Promise<PeriodStatement> {
-  const pages = [await page({ after: since, ...(start > 0 && { from: start }) })]
-  const isLate = ({ time }: { readonly time: string }): boolean => Date.parse(time) >= end
-  for (let last = pages[0]!; nextPageAfter(last) !== undefined && !last.rows.some(isLate); pages.push(last))
-    last = await page({ after: nextPageAfter(last)! })
-  const { account } = pages.at(-1)!
-  const all = pages.flatMap(({ rows }) => rows)
-  const rows = all.some(isLate) ? all.slice(0, all.findIndex(isLate)) : all
-  const opening = all[0] ? String(BigInt(all[0].balance) - BigInt(all[0].amount)) : account.balance
-  return { account, opening, closing: rows.at(-1)?.balance ?? opening, rows }
+  const bounds = { ...(start > 0 && { from: start }), ...(Number.isFinite(end) && { to: end }) }
+  const first = await page({ after: since, ...bounds })
+  const whole = await wholeStatement(async after => (after === since ? first : page({ after, ...bounds })), since)
+  // A row's own balance also counts the entries of other periods that have lower numbers.
+  let balance = BigInt(first.opening)
+  const rows = whole.rows.map(row => {
+    balance += BigInt(row.amount)
+    return { ...row, balance: String(balance) }
+  })
+  return { account: whole.account, opening: first.opening, closing: String(balance), rows }
 }
 
 /**
@@ -77,7 +83,7 @@ export async function ownStatements(
   const [period, balances] = [await bank.period(asked), new Map<string, bigint>()]
   const own = new Map<string, StatementRowJson[]>()
   post(balances, period.opening)
-  for await (const page of pagesOf(output, bank, period))
+  for await (const page of pagesOf(output, bank, asked, period))
     for (const { number: entry, time, kind, reference, postings } of page)
       for (const { account, amount, balance } of post(balances, postings)) {
         const [, name = account, party] = account.split(':')

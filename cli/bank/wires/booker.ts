@@ -81,6 +81,9 @@ export class Booker {
   readonly results: Booked[] = []
   /** How many booked wires have got their details from another file. */
   split = 0
+  /** During a restore, when the lost store had booked the files that come next, in milliseconds since 1970. */
+  dated: { readonly bookedAt?: number } = {}
+  readonly #booked = new Set<Statement>()
   readonly #output: Output
   readonly #bank: WireOperations
 
@@ -148,11 +151,12 @@ export class Booker {
       requests.at(-1)!.push({ ...entry, wires: entry.wires.map(withFewParts) })
       room -= entry.wires.length
     }
-    for (const entries of requests) this.split += (await this.#bank.addDetails({ entries })).split
+    for (const entries of requests) this.split += (await this.#bank.addDetails({ entries, ...this.dated })).split
   }
 
   /** Returns the error if the statement does not fit. */
   async #book(pages: Pages, options: Partial<ImportOrder>): Promise<MupibError | undefined> {
+    if (pages.every(page => this.#booked.has(page))) return undefined
     const id = randomUUID()
     const [heads, files] = [pages.map(({ head }) => head), pages.map(({ file }) => file)]
     const order = { ...options, pages: heads, files, hasMore: pages.at(-1)!.isLastPage === false }
@@ -165,8 +169,10 @@ export class Booker {
           id,
           from,
           wires: part,
+          ...this.dated,
           ...(at === 0 && { order }),
         })
+        if (counts) for (const page of pages) this.#booked.add(page)
         if (counts)
           return void this.results.push(...pages.map((page, number) => ({ ...resultOf(page), ...counts[number]! })))
         if (upTo > 0 && upTo % 10_000 === 0) this.#output.progress(`${upTo} of ${wires.length} entries are booked`)

@@ -20,7 +20,7 @@ import { type Booked, Booker, type Misfit, pagesOf } from './booker.ts'
 import { checkFaultless, readStatements, type Statement } from './camt.ts'
 import { type KeptDecisions, keepDecisions, readDecisions, record } from './decisions.ts'
 import { painKind, readPain } from './pain.ts'
-import { type Restored, restore, stoppedAt } from './restore.ts'
+import { bookNoted, type Restored, restore, stoppedAt } from './restore.ts'
 import { partsText } from './unmatched.ts'
 import { startOf } from './xml.ts'
 
@@ -191,6 +191,8 @@ async function pendingAgainOf(bank: WireOperations, gaps: readonly StoredGap[]):
 const pendingAgainText = ({ length }: readonly string[]): string =>
   `${length} payouts that you had set against a gap are pending again. Do not cancel them: "mupib bank assign ID --against BATCH" with their debit, or with the gap if that is still missing`
 
+type Books = Parameters<Parameters<typeof withBooks>[2]>[0]
+
 interface Outcome extends Pick<Statement, 'credits' | 'debits'> {
   readonly statements: readonly Booked[]
   readonly details?: { readonly notifications: number; readonly split: number }
@@ -200,8 +202,11 @@ interface Outcome extends Pick<Statement, 'credits' | 'debits'> {
   readonly restored?: Restored & Pick<Files, 'leftOut'>
 }
 
-async function bookFiles(output: Output, bank: WireOperations, files: Files, options: ImportOptions): Promise<Outcome> {
-  const { read, isRestore, leftOut } = files
+async function bookFiles(output: Output, books: Books, files: Files, options: ImportOptions): Promise<Outcome> {
+  const { read, leftOut } = files
+  const bank = books.wires
+  const missing = async () => (await books.missing()).missing
+  const isRestore = files.isRestore || (await missing()).some(({ kind }) => kind === 'import')
   const statements = pagesOf(read.filter(({ isNotification }) => !isNotification))
   const notifications = read.filter(({ isNotification }) => isNotification)
   const booker = new Booker(output, bank)
@@ -212,6 +217,7 @@ async function bookFiles(output: Output, bank: WireOperations, files: Files, opt
     acceptsGap: (misfit: Misfit) => judge.accepts(misfit),
   }
   const before = await bank.realAccount()
+  if (isRestore) await bookNoted(bank, booker, { ...files, statements, notifications, missing }, leniency, skipMissing)
   await booker.addNotifications(notifications)
   const { restored, misfits } = isRestore
     ? await restore(bank, booker, { ...files, statements }, leniency, skipMissing)
@@ -251,9 +257,7 @@ export async function importFiles(output: Output, names: readonly string[], opti
   const hint = (): string => 'repeat the command; it books nothing twice'
   const result = await withBooks(output, options, bank =>
     underWay(output, hint, async () => {
-      const { missing } = await bank.missing()
-      const isRestore = files.isRestore || missing.some(({ kind }) => kind === 'import')
-      const booked = await bookFiles(output, bank.wires, { ...files, isRestore }, options)
+      const booked = await bookFiles(output, bank, files, options)
       // A repeat may have sent no booking, and has to be confirmed all the same.
       await bank.confirm()
       return booked

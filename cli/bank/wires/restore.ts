@@ -1,9 +1,11 @@
 // Books kept statements, batches and decisions on an old copy of the store, in the order in which the lost store had them.
+import type { MissingRow } from '../../../node/bank/recovery/missing.ts'
 import type { WireOperations } from '../../../node/bank/wires/operations.ts'
 import { type Batch, copyName, type Decision, fingerprintOf, statementName } from '../../../node/bank/wires/wire.ts'
 import { groupBy } from '../../../node/common/runtime/lists.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import type { Booker, Leniency, Pages } from './booker.ts'
+import type { Statement } from './camt.ts'
 import type { KeptDecisions } from './decisions.ts'
 
 export interface Kept extends KeptDecisions {
@@ -15,6 +17,60 @@ export interface Restored {
   batches: number
   decisions: number
   readonly skipped: string[]
+}
+
+/** What `bookNoted` works with. */
+interface Noted extends Pick<Kept, 'statements' | 'batches'> {
+  readonly notifications: readonly Statement[]
+  readonly missing: () => Promise<readonly MissingRow[]>
+}
+
+const markOf = ({ head }: Statement): string => copyName(head)
+
+/**
+ * BN10. Books the files that the bank's notes name, one by one and in the order of those notes. After each, the bank books the
+ * decisions, batches and deposits that had followed it. In another order, a credit that had waited as `late` would be paid
+ * beside the deposit that stands for it. So this throws `conflict` if a file is not in turn, unless it `skipsMissing`.
+ */
+export async function bookNoted(
+  bank: WireOperations,
+  booker: Booker,
+  { statements, notifications, batches, missing }: Noted,
+  leniency: Leniency,
+  skipsMissing: boolean,
+): Promise<void> {
+  const marks = new Set([...statements.flat(), ...notifications].map(markOf))
+  for (const tried = new Set<string>(); ; booker.dated = {}) {
+    const rows = await missing()
+    // A copy from before notes also lacks files that no note names, and those come first.
+    if (rows.some(({ kind }) => kind === 'unnoted')) return
+    const next = rows.find(({ id, kind, mark }) => (mark || kind === 'decision') && !tried.has(id))
+    if (!next) return
+    tried.add(next.id)
+    const together = rows.filter(row => row === next || (row.time && row.time === next.time)).map(({ mark }) => mark)
+    const isDue = (page: Statement): boolean => together.includes(markOf(page))
+    const copies = statements.filter(pages => pages.some(page => markOf(page) === next.mark))
+    const pages = copies.find(pages => pages.some(({ file }) => file === next.file)) ?? copies[0]
+    const batch = batches.find(({ id }) => id === next.mark)
+    if (next.time) booker.dated = { bookedAt: Date.parse(next.time) }
+    if (pages) {
+      // The lost store may have got the pages of a statement at different times.
+      const due = next.time ? pages.filter(isDue) : pages
+      const [misfit] = (await booker.bookAll([due], { ...leniency, ignoresNumbers: true })).values()
+      if (misfit && !skipsMissing) throw stoppedAt(misfit)
+    } else if (batch && !skipsMissing) await bank.bookBatch({ batch })
+    else if (notifications.some(isDue)) await booker.addNotifications(notifications.filter(isDue))
+    else if (!skipsMissing && rows.some(({ mark }) => mark && marks.has(mark)))
+      throw new MupibError(
+        'conflict',
+        `the restore has stopped at ${next.what}, which the later files have to follow`,
+        {
+          hint: `add its file. If that is lost, import another export of its days alone, run "mupib bank dismiss ${next.id} --reason TEXT", and repeat this command. If it is gone for good, add --skip-missing`,
+          reason: 'out_of_turn',
+          item: next.id,
+        },
+      )
+  }
 }
 
 /** Returns the batches and the decisions in the order in which they were made, since each may depend on the other kind. */

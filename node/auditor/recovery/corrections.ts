@@ -56,7 +56,9 @@ export class Corrections {
     const payee = transfer ? toHex(transfer.statement.payee) : vendor
     const isNew = transfer !== undefined && before?.transfer === undefined
     const due = amount * 10_000n
-    const about = { payload, vendor: payee, vendorName, worth, withholdingBp, due, time: Date.now() }
+    // The lost store has signed the transfer when it settled the payment.
+    const time = Math.min(before?.time ?? Date.now(), transfer?.statement.time ?? Infinity)
+    const about = { payload, vendor: payee, vendorName, worth, withholdingBp, due, time }
     const shownUnder = before?.transfer ? undefined : (restored.shownUnder ?? before?.shownUnder)
     const others = restored.perhapsPaidAt?.filter(bank => bank !== transfer?.statement.bank) ?? []
     const perhapsPaidAt = isNew && !shown && !isPaid && others.length > 0 ? others : undefined

@@ -3,6 +3,7 @@
 // A transfer counts as paid when the auditor orders it, and valid tokens count as received with their verdict. So
 // `assets:banks` is ahead of the banks' own books by the orders that are open.
 
+import { countOf } from '../../common/party/journal/calendar.ts'
 import {
   type EntryRange,
   entriesPerPage,
@@ -10,8 +11,6 @@ import {
   type JournalEntry,
   type JournalPeriod,
   type Posting,
-  passedBoundOf,
-  rangeOf,
   type Span,
 } from '../../common/party/journal/entries.ts'
 import type { Auditor } from '../auditor.ts'
@@ -52,14 +51,18 @@ function postingsOf(total: Total): Posting[] {
   ]
 }
 
+type Around = Pick<JournalPeriod, 'after' | 'last' | 'counts'> & Record<'before' | 'upTo', Totals>
+
 /** Returns the entries of a period, and the totals before and after them. */
-async function totalsAround(auditor: Auditor, span: Span): Promise<EntryRange & Record<'before' | 'upTo', Totals>> {
+async function totalsAround(auditor: Auditor, span: Span): Promise<Around> {
   const { journal } = auditor.context
-  const operations = journal.rowsToClose(passedBoundOf(span))
-  if (operations.length > 0) await auditor.context.write([{ operations }])
+  // The corrections of a recovery have first dates, so they come before the period is closed.
   await auditor.bookCorrections()
-  const { after, last } = rangeOf(span, time => journal.lastBefore(time))
-  return { after, last, before: await journal.totalsUpTo(after), upTo: await journal.totalsUpTo(last) }
+  const operations = journal.calendar.rowsToClose(span)
+  if (operations.length > 0) await auditor.context.write([{ operations }])
+  const { from, to, ...range } = await journal.calendar.cut(span)
+  const [before, upTo] = [await journal.totalsUpTo(from), await journal.totalsUpTo(to)]
+  return { ...range, counts: [countOf(from), countOf(to)], before, upTo }
 }
 
 /** Returns whether a recovery may have moved entries into a period, or out of it. */
@@ -79,10 +82,13 @@ export async function journalPeriod(auditor: Auditor, span: Span): Promise<Journ
   return { ...range, opening: balances(before), closing: balances(upTo), isShifted: await isShifted(auditor, span) }
 }
 
-/** Returns the first page of these entries. */
-export async function journalPage({ context }: Auditor, { after, last }: EntryRange): Promise<JournalEntry[]> {
+/** Returns the first page of a period's entries in a range. */
+export async function journalPage({ context }: Auditor, asked: EntryRange & Span): Promise<JournalEntry[]> {
   const page: JournalEntry[] = []
-  for await (const entry of context.journal.entries({ after, last: Math.min(last, after + entriesPerPage) })) {
+  const isWithin = context.journal.calendar.within(asked)
+  for await (const entry of context.journal.entries(asked)) {
+    if (page.length === entriesPerPage) break
+    if (!isWithin(entry)) continue
     const { number, time, reference, figures } = entry
     const kind = figures[0]! < 0n ? `${entry.kind}_reversal` : entry.kind
     page.push({ number, time, kind, reference, postings: postingsOf(entry) })

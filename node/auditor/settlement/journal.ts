@@ -6,7 +6,8 @@
 // entries, so the totals up to any entry take few reads.
 
 import { bytesOfHex, Reader, toHex, Writer } from '../../../proto/bytes.ts'
-import { type EntryRange, lastEntryBefore, type Recovery } from '../../common/party/journal/entries.ts'
+import { type Bound, Calendar } from '../../common/party/journal/calendar.ts'
+import type { EntryRange, Recovery } from '../../common/party/journal/entries.ts'
 import { type Codec, codec, column, table } from '../../common/party/table.ts'
 import type { Database, WriteOp } from '../../common/storage/database.ts'
 import type { Settlement, StoredBlockBooks } from './money-tables.ts'
@@ -34,6 +35,8 @@ export interface Total {
 export interface Booking extends Total {
   /** The digest of the payment or of the token block; empty for the other kinds. */
   readonly reference: string
+  /** The time of its transfer or its block, in milliseconds since 1970. It dates what a recovery books again. */
+  readonly signedAt?: number | undefined
 }
 
 /** `time` is in milliseconds since 1970. */
@@ -45,14 +48,14 @@ export const figuresOf = <K extends Kind>(kind: K, total: Total | undefined) =>
     bigint
   >
 
-export function saleBooking({ payload, vendor, vendorName, worth, transfer }: Settlement): Booking {
+export function saleBooking({ payload, vendor, vendorName, worth, transfer, time }: Settlement): Booking {
   const figures = [1n, worth, transfer?.statement.amount ?? 0n]
-  return { kind: 'sale', reference: payload, vendor, name: vendorName, figures }
+  return { kind: 'sale', reference: payload, vendor, name: vendorName, figures, signedAt: time }
 }
 
-export function verdictBooking(books: StoredBlockBooks): Booking {
+export function verdictBooking(books: StoredBlockBooks, signedAt?: number): Booking {
   const figures = figureNames.verdict.map(name => (name === 'blocks' ? 1n : BigInt(books[name])))
-  return { kind: 'verdict', reference: books.record, vendor: '', name: '', figures }
+  return { kind: 'verdict', reference: books.record, vendor: '', name: '', figures, signedAt }
 }
 
 export const reversed = <T extends Total>(total: T): T => ({ ...total, figures: total.figures.map(figure => -figure) })
@@ -113,39 +116,42 @@ const recoveries = table(0x6e, [column.number], codec.number)
 const checkpointGap = { least: 1_024, perTotal: 16 } as const
 
 export class Journal {
+  readonly calendar: Calendar
   readonly #database: Database
   /** These include the entries that are on their way to the disk. */
   #last = 0
   #totals = new Totals()
   #checkpoint = 0
-  #closedUpTo = 0
 
   constructor(database: Database) {
     this.#database = database
+    this.calendar = new Calendar(database, closedUpTo, number => entries.get(database, [number])?.time)
   }
 
   /** Must have resolved before the first entry is added. */
   async load(): Promise<void> {
-    this.#closedUpTo = closedUpTo.get(this.#database, []) ?? 0
-    this.#last = this.lastBefore(Infinity)
-    this.#totals = await this.totalsUpTo(this.#last)
+    this.calendar.recoveries = await this.recoveries()
+    this.#last = this.calendar.lastBefore(Infinity)
+    this.#totals = await this.totalsUpTo({ last: this.#last, later: [] })
   }
 
   /** Returns the rows that book what these rows carry. The caller writes them at once. */
   rowsFor(operations: readonly BookingOp[]): WriteOp[] {
-    const time = Date.now()
-    return operations.flatMap(({ bookings }) => bookings?.flatMap(each => this.append({ ...each, time })) ?? [])
+    const rowsOf = (each: Booking): WriteOp[] =>
+      this.append({ ...each, time: this.calendar.firstDate(each.signedAt ?? Infinity) })
+    return operations.flatMap(({ bookings }) => bookings?.flatMap(rowsOf) ?? [])
   }
 
   /** Returns the rows for the next entry. The caller writes them at once. */
   append(entry: Entry): WriteOp[] {
     const number = ++this.#last
     this.#totals.add(entry)
-    const row = entries.put([number], { ...entry, time: Math.max(entry.time, this.#closedUpTo) })
+    const time = this.calendar.dateOf(entry.time)
+    const rows = [entries.put([number], { ...entry, time }), ...this.calendar.rowsToPlace({ number, time })]
     if (number - this.#checkpoint < Math.max(checkpointGap.least, checkpointGap.perTotal * this.#totals.size))
-      return [row]
+      return rows
     this.#checkpoint = number
-    return [row, checkpoints.put([number], [...this.#totals.values()])]
+    return [...rows, checkpoints.put([number], [...this.#totals.values()])]
   }
 
   /** Returns the rows that bring the total of a kind to these figures. The caller writes them at once. */
@@ -156,25 +162,15 @@ export class Journal {
     return this.append({ kind, reference: '', vendor: '', name: '', figures: more, time: Date.now() })
   }
 
-  /** Returns the number of the last stored entry before a time (milliseconds since 1970), or 0. */
-  lastBefore(time: number): number {
-    return lastEntryBefore(time, number => entries.get(this.#database, [number])?.time)
-  }
-
   /** Returns the row which notes that a recovery begins. */
   putRecovery(): WriteOp {
-    return recoveries.put([Date.now()], entries.get(this.#database, [this.lastBefore(Infinity)])?.time ?? 0)
+    const [at, booksUpTo] = [Date.now(), entries.get(this.#database, [this.calendar.lastBefore(Infinity)])?.time ?? 0]
+    this.calendar.recoveries = [...this.calendar.recoveries, { at, booksUpTo }]
+    return recoveries.put([at], booksUpTo)
   }
 
   async recoveries(): Promise<Recovery[]> {
     return (await recoveries.list(this.#database)).map(({ key: [at], value }) => ({ at, booksUpTo: value }))
-  }
-
-  /** Dates no further entry before this time. The caller writes the returned rows at once. */
-  rowsToClose(time: number): WriteOp[] {
-    if (time <= this.#closedUpTo) return []
-    this.#closedUpTo = time
-    return [closedUpTo.put([], time)]
   }
 
   async *entries({ after, last }: EntryRange): AsyncGenerator<Entry & { readonly number: number }> {
@@ -182,11 +178,12 @@ export class Journal {
       yield { ...value, number: key[0] }
   }
 
-  async totalsUpTo(last: number): Promise<Totals> {
+  async totalsUpTo({ last, later }: Bound): Promise<Totals> {
     const [checkpoint] = await checkpoints.list(this.#database, { before: [last + 1], reverse: true, limit: 1 })
     const totals = new Totals()
     for (const total of checkpoint?.value ?? []) totals.add(total)
     for await (const entry of this.entries({ after: checkpoint?.key[0] ?? 0, last })) totals.add(entry)
+    for (const number of later) totals.add(entries.get(this.#database, [number])!)
     return totals
   }
 }

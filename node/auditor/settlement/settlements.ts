@@ -42,6 +42,8 @@ interface DecidedBlock {
   readonly number: number
   readonly record: Digest
   readonly height: number
+  /** When the ledger decided it, in milliseconds since 1970. Absent if that was just now. */
+  readonly time?: number
   readonly transactions: readonly ValuedVerdict[]
   /** Further payments of the block, which the auditor had given up. Their money passes through to their holder. */
   readonly givenUp?: readonly ValuedVerdict[]
@@ -72,6 +74,7 @@ export class Settlements {
   /** Settles a payment: from now on its vendor is due the money. */
   settle({ digest: payload, payment: taken }: Pick<OpenPayment<TakenPayment>, 'digest' | 'payment'>): Change {
     const { worth, payment } = taken
+    this.#context.journal.calendar.reached(payment.time)
     const { withholdingBp } = this.#context.home.own
     const vendor = toHex(taken.vendor)
     const { totals, transfer: amount } = settlePayment(this.totalsOf(vendor), worth, withholdingBp)
@@ -226,11 +229,11 @@ export class Settlements {
       store.block(user, number)!.record.record,
       bookedOf(stored, transactionsOf(stored)),
     )
-    const { height } = decodeHeader(header)
-    return { operations: [...operations, this.#putBooks({ user, number, record, height, transactions })] }
+    const { height, time } = decodeHeader(header)
+    return { operations: [...operations, this.#putBooks({ user, number, record, height, time, transactions })] }
   }
 
-  #putBooks({ user, number, record, height, transactions }: DecidedBlock): WriteOp {
+  #putBooks({ user, number, record, height, time, transactions }: DecidedBlock): WriteOp {
     const settled = transactions.flatMap(verdict => {
       const settlement = this.find(verdict.payload)
       return settlement ? [{ settlement, verdict }] : []
@@ -256,7 +259,11 @@ export class Settlements {
     }
     const { money } = this.#context
     const before = money.booksOf(user, number)
-    return booking(money.putBlockBooks(user, number, books), verdictBooking(books), before && verdictBooking(before))
+    return booking(
+      money.putBlockBooks(user, number, books),
+      verdictBooking(books, time),
+      before && verdictBooking(before, time),
+    )
   }
 
   /**

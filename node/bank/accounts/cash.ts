@@ -53,7 +53,7 @@ export async function bookCash(
   const first = known?.postings.find(({ account }) => account !== 'cash')
   const account = first && accounts.heirOf(first.account) === key ? first.account : key
   const draft = context.draft()
-  const time = Date.now()
+  const time = context.calendar.dateOf(Date.now())
   const { outcome } = draft.post(events[kind]({ reference, time, amount }, account))
   if (outcome === 'repeated') return accounts.bookedAt(known!)
   if (outcome === 'conflict')

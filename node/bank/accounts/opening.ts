@@ -10,8 +10,10 @@ import { releaseWaiting } from '../wires/imports.ts'
 import { type Account, partyRoles } from './account-tables.ts'
 import { type AccountId, moveEvent } from './accounts.ts'
 
-const putNote = ({ notes }: Context, der: Uint8Array): WriteOp[] =>
-  notes.put({ kind: 'account', certificate: toBase64(der) })
+function putNote({ notes, applications }: Context, key: AccountId, der: Uint8Array): WriteOp[] {
+  const admittedBy = applications.firstTransfer(applications.referenceOf(key))
+  return notes.put({ kind: 'account', certificate: toBase64(der), admittedBy })
+}
 
 /**
  * Opens an account, or finds it. The caller holds the `books` mutex. Throws `wrong_role`, `conflict`, and `name_taken`
@@ -38,7 +40,7 @@ export async function openAccount(context: Context, certificate: Certificate): P
         account: taken,
       })
     const account = { key, name, role, certificate: new Uint8Array(der), openedAt: Date.now() }
-    await context.write([...accounts.putAccount(account), ...putNote(context, der)])
+    await context.write([...accounts.putAccount(account), ...putNote(context, key, der)])
     context.log({ kind: 'account_opened', account: key, name, role })
   } else if (role !== 'auditor') await keepIfRenewed(context, accounts.account(key)!, certificate)
   // Move the money only to the person's newest key. This certificate may have been replaced too.
@@ -59,7 +61,10 @@ async function keepIfRenewed(context: Context, account: Account, certificate: Ce
   const isRenewal =
     context.home.roots.replaces(certificate, stored) && stored.replacedKeys.every(key => replacedKeys.includes(key))
   if (isRenewal && !context.home.members.isRevoked(stored.facts.fingerprint))
-    await context.write([context.accounts.putCertificate(account, new Uint8Array(der)), ...putNote(context, der)])
+    await context.write([
+      context.accounts.putCertificate(account, new Uint8Array(der)),
+      ...putNote(context, account.key, der),
+    ])
 }
 
 /** Moves what earlier keys have, and owe, to the newest. */
@@ -79,6 +84,6 @@ async function moveMoney(context: Context, { replacedKeys, der }: Certificate, t
     debt += tokens.debt(from)
     draft.add(tokens.putDebt(from, 0n), accounts.putHeir(from, to))
   }
-  draft.add(tokens.putDebt(to, debt), ...putNote(context, der))
+  draft.add(tokens.putDebt(to, debt), ...putNote(context, to, der))
   await context.write(draft.operations)
 }

@@ -146,7 +146,8 @@ async function book(context: Context, digest: Digest, order: RefundOrder, vendor
   const buyer = accounts.heirOf(toHex(payment.holder))
   if (buyer === vendor || !accounts.account(buyer)) throw noAccountError(buyer)
   const draft = context.draft()
-  const occasion = { reference: entryReference(digest, reference), time: Date.now(), amount: createAmount(amount) }
+  const time = context.calendar.dateOf(Date.now())
+  const occasion = { reference: entryReference(digest, reference), time, amount: createAmount(amount) }
   const posted = draft.post(vendorRefundEvent(occasion, vendor, buyer))
   if (!('entry' in posted))
     throw fundsError(

@@ -3,6 +3,7 @@
 import { toHex } from '../../../proto/bytes.ts'
 import { isDigest } from '../../../proto/payment/payment.ts'
 import type { Transfer } from '../../../proto/statements.ts'
+import type { AskedEntries } from '../../common/party/journal/entries.ts'
 import type { Context } from '../context.ts'
 import { noAccountError } from '../errors.ts'
 import { isNote } from '../notes/note.ts'
@@ -17,34 +18,49 @@ export interface StatementRow {
   readonly entry: number
   /** Milliseconds since 1970. */
   readonly time: number
-  /** When a lost store had booked it, if `time` is that of its recovery. */
+  /** When a lost store had booked it, if a recovery has booked it again. */
   readonly bookedAt?: number
   readonly kind: EntryKind
   readonly reference: string
   /** Positive if the account gained. */
   readonly amount: bigint
-  /** Balance after the entry. */
+  /** Balance after the entry, in the order of the entries' numbers. */
   readonly balance: bigint
   /** The key that the auditor's order names, in the row of a transfer. */
   readonly payee?: AccountId
 }
 
-/** Returns a page of the account's entries after the one with a number, oldest first. Throws `no_account`. */
+/** Returns a page of the account's entries in a period, by their numbers. Throws `no_account`. */
 export async function statementOf(
   { accounts }: Pick<Context, 'accounts'>,
   account: AccountId,
-  after: number,
+  asked: AskedEntries,
 ): Promise<StatementRow[]> {
   if (!accounts.account(account)) throw noAccountError(account)
-  const entries = await accounts.entriesOf(account, after, statementRowsMax)
-  return entries.map(entry => {
+  const { after, last } = await accounts.calendar.cut(asked)
+  const isWithin = accounts.calendar.within(asked)
+  const rows: StatementRow[] = []
+  for await (const entry of accounts.entriesOf(account, after, last)) {
+    if (!isWithin(entry)) continue
     const { number, time, kind, reference, postings } = entry
     const { amount, balance } = postings.find(posting => posting.account === account)!
     const order = orderOf(accounts, entry)
-    const bookedAt = accounts.bookedAt(entry)
-    const optional = { ...(order && { payee: toHex(order.payee) }), ...(bookedAt !== time && { bookedAt }) }
-    return { entry: number, time, kind, reference, amount, balance, ...optional }
-  })
+    const bookedAt = accounts.isRebooked(entry) ? { bookedAt: accounts.bookedAt(entry) } : {}
+    const row = { entry: number, time, kind, reference, amount, balance, ...bookedAt }
+    if (rows.push({ ...row, ...(order && { payee: toHex(order.payee) }) }) === statementRowsMax) break
+  }
+  return rows
+}
+
+/** Returns an account's balance before the entries that are asked for. */
+export async function openingOf(
+  { accounts, calendar }: Context,
+  account: AccountId,
+  asked: AskedEntries,
+): Promise<bigint> {
+  const bound = await calendar.boundAt(asked.start ?? 0, asked.after)
+  const later = accounts.laterPostings(bound).filter(posting => posting.account === account)
+  return later.reduce((sum, { amount }) => sum + amount, await accounts.balanceAt(account, bound.last))
 }
 
 /** Returns the signed order for an entry that pays a vendor. The entry may be damaged, and name anything. */

@@ -103,7 +103,7 @@ async function collectFromPayees(context: Context, transfers: readonly Signed[])
 }
 
 function pay(
-  { accounts }: Context,
+  { accounts, calendar }: Context,
   draft: BooksDraft,
   signed: Signed,
   auditor: AccountId | undefined,
@@ -114,7 +114,8 @@ function pay(
   if (auditor === undefined || (amount > 0n && accounts.account(account)?.role !== 'vendor'))
     return { payload, amount, state: 'no_account' }
   if (!isAuditors && time <= accounts.recalledUpTo(auditor)) return { payload, amount, state: 'recalled' }
-  const occasion = { reference: payload, time: Date.now(), amount: createAmount(amount) }
+  calendar.reached(time)
+  const occasion = { reference: payload, time: calendar.firstDate(time), amount: createAmount(amount) }
   const posted = draft.post(amount > 0n ? transferEvent(occasion, auditor, account) : cancelEvent(occasion, auditor))
   switch (posted.outcome) {
     case 'booked':

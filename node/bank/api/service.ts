@@ -15,7 +15,7 @@ import type { Bank } from '../bank.ts'
 import { addJoiningRoutes } from '../joining/routes.ts'
 import { wireOperations } from '../wires/operations.ts'
 import { addChannelRoutes } from './channel-routes.ts'
-import { accountToJson, deliveredToJson, optionalAmount, statementReply, statementToJson } from './json.ts'
+import { accountToJson, deliveredToJson, optionalAmount, statementPage, statementReply } from './json.ts'
 import { bankOperations, publicationWork } from './operations.ts'
 import { addRefundRoutes } from './refund-routes.ts'
 import { checkSignedSince } from './refusals.ts'
@@ -51,14 +51,13 @@ function addPartyRoutes(server: FastifyInstance, bank: Bank): void {
     ...accountToJson(bank.account(accountOf(request))),
     tokenValueMax: bank.tokenValueMax,
   }))
-  server.get<{ Querystring: { format?: string; after?: string; from?: string } }>(
+  server.get<{ Querystring: { format?: string; after?: string; from?: string; to?: string } }>(
     '/statement',
     { config: { ...parties, isScan: true }, schema: statement },
     async (request, reply) => {
-      const { format, after = '0', from = '0' } = request.query
-      const key = accountOf(request)
-      const rows = await bank.statement(key, Number(after), Number(from))
-      return statementReply(reply, statementToJson(bank.account(key), rows), format)
+      const { format, after = '0', from = '0', to = 'Infinity' } = request.query
+      const asked = { after: Number(after), start: Number(from), end: Number(to) }
+      return statementReply(reply, await statementPage(bank, accountOf(request), asked), format)
     },
   )
   server.post<{ Body: { order: string; count: number; value?: string } }>(

@@ -3,10 +3,6 @@
 //
 // Limit: For `namesPerIban`, all transfers whose statement names no sender count as those of one IBAN. As long as the
 // real bank has named the sender of no new user at all, nothing limits how many users one person can have admitted.
-//
-// Limit: A transfer from the IBAN that admitted a user confirms a request to replace that user's key. If a user was
-// admitted without a transfer, and the bank is then restored, the first transfer with that user's reference can count as
-// the admitting one, whoever sent it.
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import type { Wish } from '../../../proto/joining/application.ts'
 import { nameOfKey, paymentReference } from '../../../proto/joining/payment-reference.ts'
@@ -135,17 +131,25 @@ export class ApplicationStore {
 
   /**
    * Notes that a transfer came under a reference, which makes an application paid. Call it only once for each
-   * reference in one write. For an open account, it tells again after a restore which IBAN admitted the user.
+   * reference in one write. Vendors can work out an account's reference, so a transfer to an open account admits nobody.
    */
   putTransfer(reference: string, transfer: FirstTransfer): WriteOp[] {
     const application = this.application(reference)
-    const key = application?.key ?? keys.get(this.#database, [reference])
-    const party = application ?? (key === undefined ? undefined : this.#accounts.account(key))
-    if (!party) return []
+    if (!application) return []
     // Whoever replaces a key may first have paid from another account than the one that the operator asks for.
-    const isProof = application?.replaces && transfer.iban === this.admittingIban(application.name)
-    if (!(application || this.#isNewUser(party)) || (this.firstTransfer(reference) && !isProof)) return []
-    return [...this.#putFirst(party, transfer), ...(application ? [unpaid.delete([application.number])] : [])]
+    const isProof = application.replaces && transfer.iban === this.admittingIban(application.name)
+    if (this.firstTransfer(reference) && !isProof) return []
+    return [...this.#putFirst(application, transfer), unpaid.delete([application.number])]
+  }
+
+  /** Stores which transfer has admitted a key, or that none has, as the note of its account says. */
+  putAdmission(party: NamedKey, transfer: FirstTransfer | undefined): WriteOp[] {
+    return [...this.#dropFirst(this.referenceOf(party.key)), ...(transfer ? this.#putFirst(party, transfer) : [])]
+  }
+
+  #dropFirst(reference: string): WriteOp[] {
+    const first = this.firstTransfer(reference)
+    return first ? [firstTransfers.delete([reference]), usersByIban.delete([first.iban, first.time, reference])] : []
   }
 
   #putFirst(party: NamedKey, transfer: FirstTransfer): WriteOp[] {
@@ -177,12 +181,7 @@ export class ApplicationStore {
   dropApplication(reference: string): WriteOp[] {
     const application = this.application(reference)
     if (!application) return []
-    const first = this.firstTransfer(reference)
-    return [
-      applications.delete([reference]),
-      unpaid.delete([application.number]),
-      ...(first ? [firstTransfers.delete([reference]), usersByIban.delete([first.iban, first.time, reference])] : []),
-    ]
+    return [applications.delete([reference]), unpaid.delete([application.number]), ...this.#dropFirst(reference)]
   }
 
   /** Forgets the unpaid applications from before a time, in milliseconds since 1970. */

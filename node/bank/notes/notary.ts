@@ -20,6 +20,8 @@
 // BN9 A copy that is behind may have booked on its own, with `--offline` or as a resumed snapshot. Such a booking may
 //    take the same money, name or number as a confirmed one, and the books cannot undo every kind. So a recovery refuses
 //    a copy with an item that no note has, and the operator recovers an earlier copy or an empty store.
+// BN10 A recovery books items in the order of their notes, each with the date that its note has. All that followed an
+//    import waits for its file. So credits wait, are charged back and are decided as they were in the lost store.
 //
 // Why nobody is paid twice: money leaves the bank only on a confirmed booking, whose note is final (BN2). A copy either
 // has that booking, or is behind (BN3). If it is behind, it pays nobody until it has the booking again (BN4 to BN6),

@@ -12,6 +12,7 @@ import { limits } from '../../../proto/limits.ts'
 import type { Publication } from '../../../proto/records.ts'
 import type { AccountId } from '../accounts/accounts.ts'
 import type { Act, Party } from '../accounts/act-store.ts'
+import type { FirstTransfer } from '../joining/application-store.ts'
 import type { Payee } from '../wires/store.ts'
 import type { Batch, Decision } from '../wires/wire.ts'
 
@@ -44,11 +45,19 @@ export interface Dismissal {
   readonly time: number
 }
 
-/** One booking. Later releases read these, so a field never changes its meaning. */
-export type Item =
+/**
+ * One booking, with its `time` in milliseconds since 1970. 0.5.0 has noted a time only for the kinds that require one.
+ * Later releases read these, so a field never changes its meaning.
+ */
+export type Item = Booking & { readonly time?: number }
+
+type Booking =
   | EntryItem
-  /** The certificate, in base64, has opened an account, renewed it, or replaced its key. */
-  | { readonly kind: 'account'; readonly certificate: string }
+  /**
+   * The certificate, in base64, has opened an account, renewed it, or replaced its key. `admittedBy` is the transfer that
+   * has paid for the key's application, if one has. 0.5.0 has not noted it.
+   */
+  | { readonly kind: 'account'; readonly certificate: string; readonly admittedBy?: FirstTransfer | undefined }
   | ({ readonly kind: 'act' } & Party & Act)
   /** `replaces` is the time of the payee's previous order. That is the later one if its clock was ahead. */
   | {

@@ -1,6 +1,7 @@
 // What the bank stores for its notes: the items that are not noted yet, and those that an old copy lacks. Changes are
 // returned as operations, and the caller holds the `books` mutex until it has written them.
 import { MupibError } from '../../../proto/errors.ts'
+import type { Calendar } from '../../common/party/journal/calendar.ts'
 import { codec, column, table } from '../../common/party/table.ts'
 import type { Database, WriteOp } from '../../common/storage/database.ts'
 import { type Dismissal, fitsNote, type Imported, type Item } from './note.ts'
@@ -48,11 +49,13 @@ export type Standing = 'whole' | 'unconfirmed' | 'blocked'
 
 export class NoteStore {
   readonly #database: Database
+  readonly #calendar: Calendar
   #lastItem: number
   #isRebooking = false
 
-  constructor(database: Database) {
+  constructor(database: Database, calendar: Calendar) {
     this.#database = database
+    this.#calendar = calendar
     this.#lastItem = lastItem.get(database, []) ?? 0
   }
 
@@ -62,9 +65,10 @@ export class NoteStore {
   }
 
   /** Stores an item for the next note. It belongs in the write of its booking (BN1). */
-  put(item: Item): WriteOp[] {
+  put(booking: Item): WriteOp[] {
     if (this.#isRebooking) return []
-    const fitting = item.kind === 'batch' && !fitsNote(item) ? { kind: item.kind, id: item.id } : item
+    const item = { time: this.#calendar.dateOf(Date.now()), ...booking }
+    const fitting = item.kind === 'batch' && !fitsNote(item) ? { kind: item.kind, id: item.id, time: item.time } : item
     // An item that fits no note would hold up all later ones.
     if (item.kind === 'decision' && !fitsNote(item))
       throw new MupibError('too_large', 'a decision with too many payouts')

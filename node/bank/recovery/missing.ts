@@ -25,6 +25,10 @@ export interface MissingRow {
   readonly advice: string
   /** Of an import, as the operator had named it. */
   readonly file?: string | undefined
+  /** The mark of an import or the id of a batch, by which a command finds its file. */
+  readonly mark?: string | undefined
+  /** When the lost store had booked it, if its note says so. */
+  readonly time?: string | undefined
 }
 
 /** Ids are the same in every recovery, so that a dismissal holds again. What a copy from before notes lacks depends on the copy. */
@@ -63,15 +67,16 @@ export async function bookMissing(context: Context): Promise<void> {
   if (!notes.lacksAnything()) return
   await notes.rebooking(async () => {
     const left = new Set<Lacking['kind']>()
-    // Accounts and money come first, because batches and decisions need them, and they need no file.
-    for await (const row of notes.missing())
-      if (!isOrdered(row.item) && !(await settle(context, row, true))) left.add(row.item.kind)
-    let isInTurn = !left.has('sealed')
-    for await (const row of notes.missing())
-      if (isOrdered(row.item) && !(await settle(context, row, isInTurn))) {
-        left.add(row.item.kind)
-        isInTurn = false
-      }
+    let isInTurn = true
+    for await (const row of notes.missing()) {
+      const { item } = row
+      // BN10. What an import books depends on the accounts and balances of its time, so later items wait for its file.
+      if (left.has('import') && item.kind !== 'import' && item.kind !== 'sealed') continue
+      const work = (): Promise<boolean> => settle(context, row, isInTurn || !isOrdered(item))
+      if (await context.calendar.redating(timeOf(item), work)) continue
+      left.add(item.kind)
+      if (isOrdered(item) || item.kind === 'sealed') isInTurn = false
+    }
     const isUnconfirmed = left.delete('unnoted')
     const standing: Standing = left.size > 0 ? 'blocked' : isUnconfirmed ? 'unconfirmed' : 'whole'
     if (standing !== notes.standing()) await context.write([notes.putStanding(standing)])
@@ -81,6 +86,13 @@ export async function bookMissing(context: Context): Promise<void> {
 
 /** Each of these may depend on all earlier ones. */
 const isOrdered = ({ kind }: Lacking): boolean => kind === 'import' || kind === 'batch' || kind === 'decision'
+
+/** Returns when the lost store had booked an item. A batch or a decision of 0.5.0 has only the time of its order. */
+function timeOf(item: Lacking): number | undefined {
+  if (item.kind === 'batch') return item.time ?? item.batch?.time
+  if (item.kind === 'decision') return item.time ?? item.decision.time
+  return 'time' in item ? item.time : undefined
+}
 
 /** Tries to take an item off the list (BN5), and returns whether it is gone. */
 async function settle(context: Context, row: Missing & { readonly place: Place }, isInTurn: boolean): Promise<boolean> {
@@ -116,10 +128,11 @@ async function book(context: Context, place: Place, item: Lacking, isInTurn: boo
   return rebook(context, item, isInTurn)
 }
 
+const openIt = 'open the account with its certificate: mupib bank open CERTIFICATE'
+const waits = 'it is booked as soon as the items before it are'
+
 function describe({ accounts, home }: Context, [publication]: Place, item: Lacking): [what: string, advice: string] {
   const nameOf = (key: AccountId): string => accounts.account(accounts.heirOf(key))?.name ?? `the key ${key}`
-  const openIt = 'open the account with its certificate: mupib bank open CERTIFICATE'
-  const waits = 'it is booked as soon as the items before it are'
   switch (item.kind) {
     case 'deposit':
     case 'debit':
@@ -162,12 +175,18 @@ function describe({ accounts, home }: Context, [publication]: Place, item: Lacki
 /** Lists what is missing, oldest first. */
 export async function listMissing(context: Context): Promise<MissingRow[]> {
   const rows: MissingRow[] = []
+  let lacksImport = false
   for await (const { place, item, cause } of context.notes.missing()) {
     const [what, advice] = describe(context, place, item)
     const id = idOf(place, item)
     if (context.notes.isDismissed(id)) continue
-    const file = item.kind === 'import' ? item.file : undefined
-    rows.push({ id, kind: item.kind, what, advice: cause ? `${cause}; ${advice}` : advice, file })
+    const { kind } = item
+    const source = kind === 'import' ? { file: item.file, mark: item.mark } : kind === 'batch' ? { mark: item.id } : {}
+    const time = timeOf(item)
+    const isWaiting = lacksImport && !isOrdered(item) && kind !== 'sealed'
+    const step = isWaiting ? waits : cause ? `${cause}; ${advice}` : advice
+    rows.push({ id, kind, what, advice: step, ...source, time: time === undefined ? undefined : isoTime(time) })
+    lacksImport ||= kind === 'import'
   }
   return rows
 }

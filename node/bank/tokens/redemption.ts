@@ -34,6 +34,8 @@ interface Redeemable {
   readonly record: Digest
   readonly user: AccountId
   readonly number: number
+  /** The time of the ledger's block, in milliseconds since 1970. */
+  readonly decidedAt: number
   /** Indices of this bank's consumed tokens, by publication. */
   readonly consumed: ReadonlyMap<number, readonly number[]>
   /** The payments whose tokens are all among those. Their vendors may refund them (BR2). */
@@ -87,7 +89,7 @@ export class Redemptions {
     })
   }
 
-  #read({ verdict, transactions }: VerifiedAnswer, by: Redeemer, givenUp: GivenUp, field: string): Redeemable {
+  #read({ verdict, transactions, time }: VerifiedAnswer, by: Redeemer, givenUp: GivenUp, field: string): Redeemable {
     const { record, kind, signer, number, user, refusal } = verdict
     if (kind !== 'tokenBlock' || refusal !== undefined || !user)
       throw new MupibError('bad_input', `record ${record} is no token block that the ledger decided`, { field })
@@ -110,7 +112,16 @@ export class Redemptions {
     const whole = signed
       .filter(payment => !isNamed(payment) && payment.tokens.every(isRedeemed))
       .map(({ payload }) => payload)
-    return { auditor, record, user: toHex(user.key), number, consumed, whole, givenUp: signed.filter(isNamed) }
+    return {
+      auditor,
+      record,
+      user: toHex(user.key),
+      number,
+      decidedAt: time,
+      consumed,
+      whole,
+      givenUp: signed.filter(isNamed),
+    }
   }
 
   /**
@@ -188,7 +199,8 @@ export class Redemptions {
       tokens += indices.length
       amount += draft.useTokens(publication, indices, 'redeemed', { about: record, time })
     }
-    if (amount > 0n) draft.mustPost(redeemEvent({ reference: record, time, amount: createAmount(amount) }, auditor))
+    const occasion = { reference: record, time: this.#context.calendar.firstDate(block.decidedAt) }
+    if (amount > 0n) draft.mustPost(redeemEvent({ ...occasion, amount: createAmount(amount) }, auditor))
     const redemption = { auditor, record, user, number, tokens, amount, time }
     draft.add(this.#context.accounts.putRedemption(redemption))
     for (const payment of block.whole) draft.add(this.#context.refunds.putRedeemed(payment))

@@ -113,10 +113,10 @@ export function bookReferenced(draft: WireDraft, wire: StoredWire): Outcome {
   const addressee = draft.context.applications.addressee(wire.paymentReference)
   draft.add(...draft.store.putReversible(wire))
   if (!addressee) return 'unknown_reference'
-  // Vendors can work out an account's reference, so a later transfer must not pass for the one that admitted it. Only a
-  // restore opens an account before it books that transfer.
-  if ('application' in addressee || !draft.context.allowsSpending) draft.noteTransfer(wire.paymentReference, wire.iban)
-  if ('application' in addressee) return 'applicant'
+  if ('application' in addressee) {
+    draft.noteTransfer(wire.paymentReference, wire.iban)
+    return 'applicant'
+  }
   deliver(draft, wire, addressee.account)
   return undefined
 }

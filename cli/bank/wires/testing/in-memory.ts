@@ -4,7 +4,9 @@ import { onTestFinished, vi } from 'vitest'
 import * as books from '../../../../node/bank/accounts/books.ts'
 import { Context } from '../../../../node/bank/context.ts'
 import * as homes from '../../../../node/bank/home.ts'
+import { type Item, sealNote } from '../../../../node/bank/notes/note.ts'
 import { createRecoveryHooks } from '../../../../node/bank/recovery/hooks.ts'
+import { beginNotes, bookMissing, readNote } from '../../../../node/bank/recovery/missing.ts'
 import * as currencies from '../../../../node/common/party/currency-note.ts'
 import { MemberRegistry } from '../../../../node/common/party/members/member-registry.ts'
 import { openPartyStore } from '../../../../node/common/party/party-store.ts'
@@ -16,6 +18,16 @@ async function rowsOf(database: Database): Promise<WriteOp[]> {
   for await (const [key, value] of database.iterate({ gte: Uint8Array.of(0), lt: Uint8Array.of(0xff) }))
     rows.push({ type: 'put', key, value })
   return rows
+}
+
+/** Does what a start with `--recover` does with notes, given the items of a lost store that has noted none of them. */
+export async function recoverFrom(context: Context, items: readonly { number: number; item: Item }[]): Promise<void> {
+  const { accounts, notes, home } = context
+  await context.write([accounts.putStart(Date.now(), true)])
+  await beginNotes(context, true)
+  for (const { number, item } of items.filter(({ number }) => number > notes.lastItem))
+    await readNote(context, { number: number + 1, ...sealNote([item], home.key) }, home.key)
+  await bookMissing(context)
 }
 
 /** For the rest of the test, commands use a copy of the store. `backUp` returns a function that puts its present state back. */

@@ -154,9 +154,13 @@ class History {
     for (let { missing } = await this.must('missing'); missing.length > 0; { missing } = await this.must('missing')) {
       const refused = [
         await this.attempt('debit', 'kiosk', '1'),
-        await this.attempt('issue', this.#keysOfAlice.at(-1)!, '--count', '1'),
+        // Her newer keys may wait for a file.
+        await this.attempt('issue', this.#keysOfAlice[0]!, '--count', '1'),
       ]
-      expect(refused).toMatchObject([{ error: { code: 'stopped' } }, { error: { code: 'stopped' } }])
+      expect(refused).toMatchObject([
+        { error: { code: 'stopped' } },
+        { error: { code: expect.stringMatching(/^(stopped|certificate_dead)$/) } },
+      ])
       const payout = await this.attempt(
         'payout',
         '--batch',

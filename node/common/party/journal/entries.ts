@@ -31,10 +31,12 @@ export interface EntryRange {
   readonly last: number
 }
 
-/** The entries of a period, with the balances before and after them. An account may have several rows, which add up. */
+/** A range with all entries of a period, and the balances before and after them. An account may have several rows, which add up. */
 export interface JournalPeriod extends EntryRange {
   readonly opening: readonly Posting[]
   readonly closing: readonly Posting[]
+  /** How many entries are before the period, and before its end. */
+  readonly counts: readonly [number, number]
   /** A restore may have moved entries into the period, or out of it. */
   readonly isShifted: boolean
 }
@@ -53,20 +55,6 @@ export function lastWhere(most: number, holds: (number: number) => boolean): num
   return low
 }
 
-/**
- * Returns the number of the last entry before a time, or 0. The search reads the same entries however long the journal
- * is. So its answer stays the same as the journal grows, even if a clock that stepped back has left times out of order.
- */
-export const lastEntryBefore = (time: number, timeOf: (entry: number) => number | undefined): number =>
-  lastWhere(Number.MAX_SAFE_INTEGER, entry => (timeOf(entry) ?? Infinity) < time)
-
-/**
- * Returns the latest bound of a period that has passed, or 0. A party that reports on the period stores this time, and
- * dates no later entry before it. Otherwise a clock that steps back would change the report.
- */
-export const passedBoundOf = ({ start = 0, end = 0 }: Span): number =>
-  Math.max(0, ...[start, end].filter(bound => bound <= Date.now()))
-
 /** When a party began a recovery, and the time of the last entry in its store then, in milliseconds since 1970. */
 export interface Recovery {
   readonly at: number
@@ -74,15 +62,8 @@ export interface Recovery {
 }
 
 /**
- * Returns whether a period begins or ends between the last entry of a restored copy and its recovery. The recovery books
- * what was lost at its own time, and so on the other side of that bound.
+ * Returns whether a period begins or ends between the last entry of a restored copy and its recovery. If no note or
+ * signature has the date of a lost entry, the recovery books it at its own time, and so on the other side of that bound.
  */
 export const isShiftedBy = ({ start, end }: Span, recoveries: readonly Recovery[]): boolean =>
   recoveries.some(({ at, booksUpTo }) => [start, end].some((bound = 0) => booksUpTo < bound && bound <= at))
-
-/** Cuts a period out of a journal by numbers. So periods that follow each other share no entry, and skip none. */
-export function rangeOf(asked: AskedEntries, lastBefore: (time: number) => number): EntryRange {
-  const { start = 0, end = Infinity, after = 0 } = asked
-  const last = lastBefore(end)
-  return { after: Math.min(last, Math.max(after, lastBefore(start))), last }
-}
