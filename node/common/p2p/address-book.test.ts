@@ -5,14 +5,6 @@ import { withTempFolder } from '../../testing/storage/temp-folder.ts'
 import { until } from '../../testing/waiting.ts'
 import { openAddressBook } from './address-book.ts'
 
-// The host has no inotify watches left.
-vi.mock('node:fs', async original => ({
-  ...(await original()),
-  watch() {
-    throw Object.assign(new Error('System limit for number of file watchers reached'), { code: 'ENOSPC' })
-  },
-}))
-
 const on = (port: string): string => `/ip4/127.0.0.1/tcp/${port}`
 
 it.for(['127.0.0.1:4001', '', '/ip4/127.0.0.1', on('99999'), '/ip4/127.0.0.1/udp/1'])(
