@@ -7,11 +7,16 @@ import type { Output } from '../terminal/output.ts'
 /** Asks on a terminal, unless `--yes` was given. Throws `refused` unless the operator agrees. */
 export async function confirm({ yes }: Pick<Output, 'yes'>, question: string): Promise<void> {
   if (yes || process.stdin.isTTY !== true) return
-  const terminal = createInterface({ input: process.stdin, output: process.stderr })
+  // The terminal stays in its line mode. The switch to raw mode would drop an end of input that came before the question.
+  const terminal = createInterface({ input: process.stdin, output: process.stderr, terminal: false })
+  const close = (): void => terminal.close()
+  process.once('SIGINT', close)
   const answer = await new Promise<string>(resolve => {
     // Ctrl-C and Ctrl-D close it without an answer
     terminal.once('close', () => resolve('')).question(`${question} [y/N] `, resolve)
-  }).finally(() => terminal.close())
+  })
+  process.off('SIGINT', close)
+  close()
   if (!/^y(es)?$/i.test(answer.trim())) throw new MupibError('refused', 'nothing was changed')
 }
 
