@@ -20,6 +20,7 @@ export const environment: readonly (readonly string[])[] = [
   ['MUPIB_DEBUG', 'if set, errors come with their stack and causes', 'off'],
   ['MUPIB_METRICS_TOKEN', 'the secret with which commands read the ledger at a validator on another host', 'none'],
   ['MUPIB_POSTGRES', 'takes the place of the setting `postgres`', 'none'],
+  ['PGSSLMODE', 'takes the place of `sslmode` where the URL of PostgreSQL has none', 'none'],
   ['NODE_EXTRA_CA_CERTS', 'PEM file of a private CA to trust', 'none'],
   [
     'NODE_USE_ENV_PROXY',
