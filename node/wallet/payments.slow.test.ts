@@ -9,6 +9,7 @@ import { toHex } from '../../proto/bytes.ts'
 import { sodium } from '../../proto/crypto/sodium.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Auditor } from '../auditor/auditor.ts'
+import { SpentTokens } from '../auditor/authorization/spent-tokens.ts'
 import { CertificateChecks } from '../common/http/identity.ts'
 import { atMost } from '../common/runtime/timers.ts'
 import { copyStore, type LevelDatabase } from '../common/storage/level-database.ts'
@@ -330,7 +331,9 @@ describe('a wallet whose folder is an old copy', () => {
   })
 
   it('does not offer used tokens again after they were declined', async () => {
-    const old = await oldCopy(wallet => wallet.returnTokens(3))
+    // The auditor misses the return, so only the ledger's verdict shows that the tokens are used.
+    const missed = vi.spyOn(SpentTokens.prototype, 'noteReturned').mockReturnValue({ operations: [] })
+    const old = await oldCopy(wallet => wallet.returnTokens(3)).finally(() => missed.mockRestore())
     vi.spyOn(worlds[0]!.bank, 'tokenStates').mockRejectedValueOnce(new MupibError('timeout', 'too slow'))
     expect(await old.pay(newspaper('kiosk', 8n))).toMatchObject({ entry: { state: 'declined' } })
     await expect(old.pay(newspaper('kiosk', 8n))).rejects.toMatchObject({ code: 'store_behind' })
