@@ -210,10 +210,12 @@ it('a restored bank equals the lost one', { timeout: 6 * 3_600_000 }, async () =
   const failures = []
   for (const seed of seeds) {
     const operator = new Operator(bank, new Random(seed))
-    await play(bank, operator, start).catch(error => failures.push({ seed, error, log: operator.log }))
+    await play(bank, operator, start).catch(error => {
+      console.log(`seed ${seed} fails after\n${operator.log.join('\n')}`)
+      failures.push(error)
+    })
+    if (seed % 25 === 0) console.log(`${failures.length} histories up to seed ${seed} have failed`)
     vi.clearAllMocks()
   }
-  if (failures.length === 0) return
-  console.log(`these seeds fail: ${failures.map(({ seed }) => seed)}\n${failures[0].log.join('\n')}`)
-  throw failures[0].error
+  if (failures.length > 0) throw failures[0]
 })

@@ -98,7 +98,8 @@ export class Calendar {
   }
 
   #latestAt(entry: number): number | undefined {
-    return backdated.get(this.#database, [entry])?.latest ?? this.#timeOf(entry)
+    const time = this.#timeOf(entry)
+    return time && (backdated.get(this.#database, [entry])?.latest ?? time)
   }
 
   /**
@@ -106,7 +107,7 @@ export class Calendar {
    * is. So its answer stays the same as the journal grows, even where 0.5.0 has left dates out of order without listing them.
    */
   lastBefore(time: number): number {
-    return lastWhere(Number.MAX_SAFE_INTEGER, entry => (this.#latestAt(entry) ?? Infinity) < time)
+    return lastWhere(time > 0 ? Number.MAX_SAFE_INTEGER : 0, entry => (this.#latestAt(entry) ?? Infinity) < time)
   }
 
   /** Returns the entries before a time, together with all up to the number `least`. */
@@ -123,7 +124,7 @@ export class Calendar {
     end = Infinity,
     after = 0,
   }: AskedEntries): Promise<EntryRange & Record<'from' | 'to', Bound>> {
-    const least = Math.min(after, this.lastBefore(Infinity))
+    const least = after && Math.min(after, this.lastBefore(Infinity))
     const [from, to] = [await this.boundAt(start, least), await this.boundAt(end, least)]
     return { after: from.last, last: to.later.at(-1) ?? to.last, from, to }
   }
