@@ -148,7 +148,8 @@ describe.skipIf(!chromium)(`the wallet's page${chromiumNote}`, { timeout: 180_00
   /** Follows the reader and the payer beyond their first message about a site that hangs. */
   async function outlastSite() {
     const isReload = ({ request }) => request.headers.cookie?.includes('mupib-waiting')
-    const reload = await eventually(() => unanswered.findLast(isReload) ?? expect.fail('the page does not reload'))
+    const reloaded = () => unanswered.findLast(isReload) ?? expect.fail('the page does not reload')
+    const reload = await eventually(reloaded, 10_000)
     page(reload.request, reload.response)
     await reader.sees(article)
     expect(await payer.sees('Try again')).toMatch(blames.site)
