@@ -114,7 +114,9 @@ function partsOf(api, stream, { counts, running }) {
 async function call({ llm, post }, path, stream, parts, end) {
   const [asked, stop] = [Promise.withResolvers(), new AbortController()]
   llm.answer = asked.resolve
-  const answered = post(path, { ...asking, stream, stream_options: { include_usage: true } }, stop.signal)
+  // The query tells the calls apart, because a request that equals an aborted one is its retry.
+  const url = `${path}?call=${llm.bodies.length}`
+  const answered = post(url, { ...asking, stream, stream_options: { include_usage: true } }, stop.signal)
   answered.catch(() => {})
   const server = await asked.promise
   server.statusCode = end.status === 500 ? 500 : 200
