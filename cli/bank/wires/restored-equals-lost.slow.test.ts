@@ -15,7 +15,7 @@ import { seedsIn } from './testing/histories.ts'
 import { inMemory, recoverFrom } from './testing/in-memory.ts'
 import { bankWithRealAccount, payeeIban } from './testing/world.ts'
 
-const seeds = seedsIn(process.env.EQUAL_SEEDS ?? '1-12')
+const seeds = seedsIn(process.env.EQUAL_SEEDS ?? '1-10,175,179,208')
 const [dayMs, days] = [86_400_000, 6]
 const customers = ['alice', 'kiosk', 'shop']
 
@@ -217,5 +217,5 @@ it('a restored bank equals the lost one', { timeout: 6 * 3_600_000 }, async () =
     if (seed % 25 === 0) console.log(`${failures.length} histories up to seed ${seed} have failed`)
     vi.clearAllMocks()
   }
-  if (failures.length > 0) throw failures[0]
+  if (failures.length > 0) throw new AggregateError(failures)
 })

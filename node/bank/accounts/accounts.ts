@@ -14,6 +14,9 @@ import { assert } from '../../../proto/errors.ts'
 import { limits } from '../../../proto/limits.ts'
 import type { Amount } from '../../../proto/money.ts'
 
+/** Half of what the books can hold. The rest is for a recovery, which must book whatever a thief has published. */
+export const depositsMax = limits.amount / 2n
+
 /** A party's public key in hex, or one of the bank's own accounts. */
 export type AccountId = string
 export const ownAccounts = ['cash', 'tokens', 'expired', 'unmatched'] as const

@@ -5,17 +5,14 @@
 // every other deposit until that channel is settled.
 
 import { MupibError } from '../../../proto/errors.ts'
-import { limits } from '../../../proto/limits.ts'
 import type { Amount } from '../../../proto/money.ts'
 import { isoTime } from '../../../proto/time.ts'
 import { amountText } from '../../common/party/currency.ts'
 import type { Context } from '../context.ts'
 import { fundsError, noAccountError } from '../errors.ts'
+import { collectArrears } from '../wires/draft.ts'
 import { referenceBytesMax } from './account-tables.ts'
-import { type AccountId, debitEvent, depositEvent } from './accounts.ts'
-
-/** Half of what the books can hold. The rest is for a recovery, which must book whatever a thief has published. */
-export const depositsMax = limits.amount / 2n
+import { type AccountId, debitEvent, depositEvent, depositsMax } from './accounts.ts'
 
 const events = { deposit: depositEvent, debit: debitEvent } as const
 
@@ -78,5 +75,7 @@ export async function bookCash(
     ...draft.operations,
     ...context.notes.put({ kind, reference, amount: String(amount), from, to, time }),
   ])
+  // A deposit pays arrears at once. Otherwise the next plan of payouts would, which leaves no note for a restore.
+  if (kind === 'deposit') await collectArrears(context)
   return undefined
 }

@@ -64,6 +64,11 @@ export class NoteStore {
     return this.#lastItem
   }
 
+  /** True while the bank books what its notes have. */
+  get isRebooking(): boolean {
+    return this.#isRebooking
+  }
+
   /** Stores an item for the next note. It belongs in the write of its booking (BN1). */
   put(booking: Item): WriteOp[] {
     if (this.#isRebooking) return []

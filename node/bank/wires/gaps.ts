@@ -61,11 +61,14 @@ export function gapAcross({ position, store }: WireDraft, payouts: readonly Stor
 export const wasMissed = ({ position }: WireDraft, day: string): boolean =>
   position.missed?.some(({ from, to }) => from < day && day < to) === true
 
-/** Notes the days of an accepted gap. A restore may book their statements without the gap, before or after this decision. */
+/**
+ * Notes the days of an accepted gap. A restore from the file of decisions may book their statements without the gap, before
+ * or after this decision. One from notes keeps the lost store's order (BN10), and has nothing to undo.
+ */
 export async function noteMissed(draft: WireDraft, { target }: Decision, isRestored: boolean): Promise<void> {
   const [from = '', to = ''] = target.split('/')
   draft.update({ missed: [...(draft.position.missed ?? []), { from, to }] })
-  if (!isRestored) return
+  if (!isRestored || draft.context.notes.isRebooking) return
   for await (const wire of draft.store.wiresAround(from, to))
     if (wire.date > from && wire.date < to && wire.account && !(wire.decision || wire.doubt || wire.isEarly))
       draft.putWire({ ...(await makeWait(draft, wire)), doubt: 'late', reason: 'late' })
