@@ -12,6 +12,7 @@ import { admit, identify, openAccount } from '../node/testing/parties/bank.ts'
 import { PartyWorld } from '../node/testing/parties/party-world.ts'
 import { until } from '../node/testing/waiting.ts'
 import { ChannelClient } from '../node/wallet/channels/client.ts'
+import { WalletState } from '../node/wallet/state.ts'
 import { MupibError } from '../proto/errors.ts'
 import { renewCertificate } from '../proto/issuing.ts'
 import { keyOf } from '../proto/testing/fixtures.ts'
@@ -229,4 +230,30 @@ it('a command that names the channel, or user recover, ends the attempt that it 
   await cli(`channel open --user alice --channel ${(await cli('channel show --user alice'))[0].channel}`)
   await cli(`${open} --payments 5`)
   expect(before - alice(parties)).toBe(2 * 5 + 2 * 10)
+})
+
+it('--finish without the amount or the count moves nothing', async () => {
+  const parties = await start()
+  const sale = await parties.sale()
+  await parties.cli('channel open --user alice --vendor kiosk --payments 20 --unit 2')
+  const before = alice(parties)
+  for (const line of [`vendor refund ${sale} --vendor kiosk --finish 1a`, 'channel pay --user alice --anew 1a'])
+    expect((await run(...parties.argsOf(line))).errors).toContain('--finish and --anew need')
+  expect(alice(parties)).toBe(before)
+  expect(await parties.cli('channel show --user alice')).toMatchObject([{ made: 0 }])
+})
+
+it('a wallet that has lost the entries of an attempt does not begin anew by itself', async () => {
+  const parties = await start()
+  const line = 'user withdraw --user alice --count 5'
+  await parties.cli(line)
+  await interrupt(parties.argsOf(line), [parties.bank, 'issueFinal'], 'after')
+  const before = alice(parties)
+  const lost = [
+    vi.spyOn(WalletState.prototype, 'entry').mockReturnValue(undefined),
+    vi.spyOn(WalletState.prototype, 'restoration', 'get').mockReturnValue({ restoredAt: Date.now(), auditors: [] }),
+  ]
+  onTestFinished(() => lost.forEach(spy => void spy.mockRestore()))
+  for (const _ of [1, 2]) expect((await run(...parties.argsOf(line))).errors).toMatch(/"unfinished".*--anew/)
+  expect(alice(parties)).toBe(before)
 })

@@ -1,6 +1,6 @@
 // The attempts of `channel open` and `channel pay --count`.
 import type { ClientChannelShown, OpeningOptions } from '../../node/wallet/channels/wallet-channels.ts'
-import { endAttempts, withAttempt } from '../terminal/attempts.ts'
+import { checkNamesNoAttempt, endAttempts, withAttempt } from '../terminal/attempts.ts'
 import type { Output } from '../terminal/output.ts'
 import { type Command, outputOf } from '../terminal/program.ts'
 import { type Whose, withChannels } from './operations.ts'
@@ -45,6 +45,7 @@ export function payOnce(
   onProgress: (progress: Progress) => void,
   print: Print<Paid>,
 ): Promise<void> {
+  if (options.count === undefined) checkNamesNoAttempt(command, '--count')
   return withChannels(whose, async (channels, interrupted) => {
     const channel = await channels.named(given)
     const { made, paymentsMax } = await channels.shown(channel)

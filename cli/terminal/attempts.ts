@@ -35,6 +35,7 @@ export interface Intent {
 }
 
 export interface Attempt {
+  readonly id: string
   /** The handle of the attempt that this command finishes; undefined if it begins a new one. */
   readonly earlier: string | undefined
   /** Stores the handle, and returns it. Call this before anything is sent. */
@@ -112,6 +113,14 @@ function unfinished(command: Command, { id, time }: Stored): MupibError {
   })
 }
 
+/** Throws `usage` if a command names an attempt but lacks `option`, without which it would move all that is left. */
+export function checkNamesNoAttempt(command: Command, option: string): void {
+  const { finish, anew } = command.opts<{ finish?: string; anew?: string }>()
+  if ((finish ?? anew) === undefined) return
+  const hint = 'repeat the whole command line of the attempt'
+  throw new MupibError('usage', `--finish and --anew need ${option}, so nothing has moved`, { hint })
+}
+
 /** Takes over the attempt that a command has to finish, if there is one. Throws `unfinished`, `not_found`. */
 async function takeOver(command: Command, home: PartyHome, what: string): Promise<Stored | undefined> {
   const { finish, anew } = command.opts<{ finish?: string; anew?: string }>()
@@ -147,6 +156,7 @@ export async function withAttempt(
   ownFiles.add(file)
   try {
     await work({
+      id,
       earlier: handle,
       store(given) {
         if (given !== handle) writeAtomic(file, `${toJson({ id, what, handle: given, time })}\n`)

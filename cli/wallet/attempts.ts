@@ -3,6 +3,7 @@
 import { type Entry, isOpenEntry } from '../../node/wallet/entries.ts'
 import type { Outcome } from '../../node/wallet/entry-runner.ts'
 import type { WalletCore } from '../../node/wallet/wallet.ts'
+import { MupibError } from '../../proto/errors.ts'
 import { endAttempts, withAttempt } from '../terminal/attempts.ts'
 import type { Output } from '../terminal/output.ts'
 import type { Command } from '../terminal/program.ts'
@@ -27,11 +28,19 @@ interface Work<T extends Entry> {
 /** Finishes the entries of an equal command that was interrupted, or else begins new ones. Throws like `withAttempt`. */
 export function finishOrBegin<T extends Entry>(command: Command, wallet: WalletCore, work: Work<T>): Promise<void> {
   const { home, state } = wallet
-  const isOpen = (handle: string, failure: unknown): boolean =>
-    state.hasFailed || entriesOf(wallet, handle).some(entry => failure !== undefined || isOpenEntry(entry))
-  return withAttempt(command, { home, what: work.what, isOpen }, async ({ earlier, store, result }) => {
+  const isOpen = (handle: string, failure: MupibError | undefined): boolean =>
+    state.hasFailed ||
+    failure?.code === 'unfinished' ||
+    entriesOf(wallet, handle).some(entry => failure !== undefined || isOpenEntry(entry))
+  return withAttempt(command, { home, what: work.what, isOpen }, async ({ id, earlier, store, result }) => {
     const entries = earlier === undefined ? [] : (entriesOf(wallet, earlier) as T[])
     if (entries.length > 0) return work.print(await wallet.finish(entries), result)
+    // A wallet that was restored since may have lost the entries of an attempt that has moved its money.
+    if (earlier && (state.restoration?.restoredAt ?? 0) >= Number.parseInt(earlier.split('@')[1]!, 10))
+      throw new MupibError('unfinished', 'an equal command may have moved money before this wallet was restored', {
+        hint: `ask the bank or the vendor; to move the money anew, repeat the command with --anew ${id}`,
+        attempt: id,
+      })
     state.beforeNew = added => {
       if (added[0]?.kind !== work.kind) return
       store(added.map(nameOf).join(' '))

@@ -51,7 +51,8 @@ export async function shrinkReturn(
     await state.record(done, events, writeOff)
     return done
   }
-  const smaller = signReturn(home, entry.number, rest, Date.now())
+  // A command's attempt finds its entry by number and time, so the entry keeps both.
+  const smaller = { ...signReturn(home, entry.number, rest, Date.now()), time: entry.time }
   await state.record(smaller, [...events, { type: 'return', to: smaller.digest, tokens: rest, from: digest }], writeOff)
   return smaller
 }
