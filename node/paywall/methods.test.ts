@@ -98,3 +98,20 @@ it('refuses an upgrade with another method on a path with a price', async () => 
   const response = await new Promise(resolve => send(`${url}/api/report`, options, resolve).end())
   expect(response.resume().statusCode).toBe(403)
 })
+
+it.each([
+  [{ '/*': 0, 'GET /api/*': 2 }, 405],
+  [{ 'POST /*': 0, 'GET /api/*': 2 }, 405],
+  [{ '/*': 1, 'GET /api/*': 9 }, 405],
+  [{ '/api/*': 0, 'GET /api/*': 2 }, 200],
+  [{ 'POST /api/*': 1, 'GET /*': 2 }, 402],
+])('with %j, POST /api/report gets %i', async (routes, status) => {
+  const url = await shop.listen(await servers.middleware(paywall(till, routes)))
+  expect((await fetch(`${url}/api/report`, { method: 'POST' })).status).toBe(status)
+})
+
+it('runs no handler for a preflight with a body', async () => {
+  const url = await shop.listen(await servers.middleware(paywall(till, prices)))
+  const headers = { origin: page, 'access-control-request-method': 'POST' }
+  expect((await fetch(`${url}/ask`, { method: 'OPTIONS', headers, body: 'a question' })).status).toBe(405)
+})

@@ -54,6 +54,12 @@ export class Routes<T> {
     this.methods = [...new Set(this.#routes.flatMap(({ method }) => method ?? []))]
   }
 
+  /** Returns whether the route of `value` has a more specific path than that of `other`, whatever their methods. */
+  isNarrower(value: T, other: T): boolean {
+    const pathRank = (of: T): number => this.#routes.find(route => route.value === of)!.rank >> 1
+    return pathRank(value) > pathRank(other)
+  }
+
   /** Returns the value of the most specific route that one of the paths matches, or undefined. Throws `ambiguous_path`. */
   find(method: string, ...paths: readonly string[]): T | undefined {
     // Servers answer HEAD with the handler for GET.
