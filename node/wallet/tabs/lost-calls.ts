@@ -15,8 +15,8 @@ export class LostCalls {
       this.#calls.set(call, { fingerprint: request.fingerprint, endsAt: Date.now() + keptMs })
   }
 
-  /** Runs `send`, and keeps the call if its caller aborts it, or if no answer comes. */
-  async watch<T>(request: RepeatableRequest, call: BuyerCall, send: () => Promise<T>): Promise<T> {
+  /** Runs `send`, and keeps the call if its caller aborts it, or if no answer comes. A call that is charged is kept after any failure. */
+  async watch<T>(request: RepeatableRequest, call: BuyerCall, send: () => Promise<T>, isCharged = false): Promise<T> {
     const { signal } = request
     const keep = (): void => this.keep(request, call)
     // A caller may retry right after its abort, before `send` has failed.
@@ -25,7 +25,7 @@ export class LostCalls {
     try {
       return await send()
     } catch (error) {
-      if (!signal?.aborted && isOutcomeUnknown(toMupibError(error).code)) keep()
+      if (!signal?.aborted && (isCharged || isOutcomeUnknown(toMupibError(error).code))) keep()
       throw error
     } finally {
       signal?.removeEventListener('abort', keep)

@@ -121,3 +121,12 @@ it('a till repeats a response only to its buyer, and only for its request', asyn
   expect([asStranger.status, forAnother.status, await textOf(pay('/ask', post))]).toEqual([410, 410, '200 answer 1\n'])
   expect(await paidBy(bar)).toBe(20)
 })
+
+it('a retry that the budget refuses leaves the paid response to the next one', async () => {
+  const { bar, line } = await start(20)
+  const within = amount => bar.fetch({ budget: { amount, per: 'day' } })('/ask', post)
+  line.losses = [drop]
+  await expect(within(30)).rejects.toMatchObject({ code: 'unreachable' })
+  await expect(within(30)).rejects.toMatchObject({ code: 'over_budget' })
+  expect([await textOf(within(100)), await paidBy(bar)]).toEqual(['200 answer 1\n', 20])
+})

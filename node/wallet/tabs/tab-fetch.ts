@@ -83,11 +83,10 @@ export class TabFetch {
   async fetch(request: RepeatableRequest, limits: TabLimits, allowsPlainHttp: boolean): Promise<TabFetched> {
     const lost = this.#lost.take(request)
     if (!lost) return this.#fetch(request, limits, allowsPlainHttp)
-    const repeated = await this.#lost.watch(request, lost, async () => {
-      const isCharged = await unlessAborted(request.signal ?? new AbortController().signal, lost.isCharged())
-      return isCharged && this.#fetch(request, limits, allowsPlainHttp, lost)
-    })
-    return repeated || this.#fetch(request, limits, allowsPlainHttp)
+    const signal = request.signal ?? new AbortController().signal
+    const isCharged = await this.#lost.watch(request, lost, () => unlessAborted(signal, lost.isCharged()))
+    if (!isCharged) return this.#fetch(request, limits, allowsPlainHttp)
+    return this.#lost.watch(request, lost, () => this.#fetch(request, limits, allowsPlainHttp, lost), isCharged)
   }
 
   /** With `paid`, asks for the response of that call, and lets nothing pay again. */
