@@ -20,10 +20,12 @@ async function among(nodes: readonly (string | number)[]) {
   scene.decide([scene.pay(scene.issue(1))])
   const record = scene.ledger.order.at(-1)!.digest
   const proof = answerToJson(scene.ledger.answers.get(record)!)
-  const payments = [{ tokens: [{ publication: 1, index: 0, verdict: '11', use: 'consumed' }] }]
+  // Only the proof has the true verdict.
+  const payments = [{ tokens: [{ publication: 1, index: 0, verdict: '01', use: 'consumed' }] }]
   const asked = vi.spyOn(http, 'readPage').mockImplementation(async (address, path) => {
     const kind = nodes[Number(address)]
     if (typeof kind === 'number') return { ...tokenPage(record), state: 'unspent', consumed: undefined, height: kind }
+    if (kind === 'expires') return { ...tokenPage(record), state: 'expired', consumed: undefined, height: 8 }
     if (kind !== 'proves' && kind !== 'claims') throw new MupibError(kind, 'no')
     if (path.startsWith('/blocks')) return [{ digest: 'its digest', time: 'then' }]
     return { ...tokenPage(record), payments, proof: kind === 'proves' ? proof : null }
@@ -33,7 +35,8 @@ async function among(nodes: readonly (string | number)[]) {
 }
 
 it.for([
-  ['the first lags', [3, 'proves', 'proves', 'proves'], { state: 'consumed' }],
+  ['the first lags', [3, 'proves', 'proves', 'proves'], { state: 'consumed', verdict: { verdict: '11' } }],
+  ['one calls it expired', ['expires', 7, 9, 7], { state: 'unspent', height: 7 }],
   ['one lags, and one denies the token', [3, 'not_found', 'proves', 'proves'], { state: 'consumed' }],
   ['one claims a use without proof', ['claims', 8, 9, 9], { state: 'unspent', height: 8 }],
   ['one lags, and one boasts', [3, 1_000, 9, 9], { state: 'unspent', height: 9 }],

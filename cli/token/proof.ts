@@ -13,6 +13,7 @@ import {
   answerFromJson,
   createProof,
   epochOfAnswer,
+  type Proved,
   parseProof,
   proofToJson,
   proving,
@@ -46,7 +47,7 @@ export async function proofAt(
   genesis: Genesis,
   { record, payment }: ProofOptions,
   limits: CallLimits,
-): Promise<{ proof: unknown; bank: string; http: string }> {
+): Promise<{ proof: unknown; proved: Proved; bank: string; http: string }> {
   const isNamed = hasSerial(new Members(genesis), parseSerial(serial))
   const digest = record ?? (await publishedAt(http, serial, limits)).consumed?.record
   if (!digest) throw noUseError(http, serial)
@@ -60,8 +61,9 @@ export async function proofAt(
     if (!place) throw new Error(`record ${digest} does not hold ${serial}${payment ? ' in that payment' : ''}`)
     if (!record && !payment && !place.isConsumed) throw new Error(`record ${digest} did not consume ${serial}`)
     const text = proofToJson(createProof(certified, epochs, place))
-    if (verifyProof(parseProof(text), epochs).record.record !== digest) throw new Error('it is about another record')
-    return { proof: JSON.parse(text), bank: transactions[place.transaction]!.tokens[place.token]!.bank, http }
+    const proved = verifyProof(parseProof(text), epochs)
+    if (proved.record.record !== digest) throw new Error('it is about another record')
+    return { proof: JSON.parse(text), proved, bank: transactions[place.transaction]!.tokens[place.token]!.bank, http }
   })
 }
 

@@ -1,6 +1,7 @@
 // Collects a token's history: from the validators its publication, where it was consumed, and the verdict; from the
 // bank in the same directory, when it was paid for.
 import { join } from 'node:path'
+import { isDeepStrictEqual } from 'node:util'
 import { type CallLimits, ownService, readPage, silentMs } from '../../node/common/http/client.ts'
 import { identityOf, runningService } from '../../node/common/party/party-home.ts'
 import { genesisFileOf, statOf } from '../../node/common/runtime/files.ts'
@@ -45,7 +46,7 @@ export async function showToken(
 
 /**
  * Any validator may lag or lie, so of several, one that proves a use wins. Otherwise the token is unused up to the highest
- * block that more than the tolerated faults have reached.
+ * block that more than the tolerated faults have reached, and as many have to agree on its state and value.
  */
 async function agreedHistory(asked: AskedWithGenesis, serial: string): Promise<TokenHistory> {
   const { length: validators } = addressesOf(asked)
@@ -59,10 +60,17 @@ async function agreedHistory(asked: AskedWithGenesis, serial: string): Promise<T
       unused.set(http, history)
       throw noUseError(http, serial)
     }
-    if (genesis) await proofAt(http, serial, genesis, {}, limits)
-    return history
+    if (!genesis) return history
+    const { record, transaction, token } = (await proofAt(http, serial, genesis, {}, limits)).proved
+    if (record.record !== history.consumed.record)
+      throw new MupibError('bad_proof', `the validator at ${http} names a block that did not consume ${serial}`)
+    return { ...history, verdict: verdictOf(token!, transaction!) }
   }).catch(error => {
-    const agreed = [...unused.values()].sort((a, b) => (b.height ?? 0) - (a.height ?? 0))[faultsTolerated(validators)]
+    const faults = faultsTolerated(validators)
+    const told = [...unused.values()].sort((a, b) => (b.height ?? 0) - (a.height ?? 0))
+    const isShared = (one: Published): boolean =>
+      told.filter(other => isDeepStrictEqual({ ...one, height: 0 }, { ...other, height: 0 })).length > faults
+    const agreed = told.slice(faults).find(isShared)
     if (!agreed || error.code === 'pruned') throw error
     return agreed
   })
@@ -86,13 +94,17 @@ async function historyAt(http: string, serial: string, limits: CallLimits): Prom
   )
   if (!block || !payment || !decided)
     throw new MupibError('bad_proof', `the validator at ${http} names a block that did not consume ${serial}`)
-  const { verdict, reason, use, charged } = decided
   return {
     ...token,
     block: { height, digest: block.digest, time: block.time },
-    verdict: { verdict, reason, use, charged, pending: payment.pending },
+    verdict: verdictOf(decided, payment),
   }
 }
+
+const verdictOf = (
+  { verdict, reason, use, charged }: TokenVerdict,
+  { pending }: TransactionVerdict,
+): NonNullable<TokenHistory['verdict']> => ({ verdict, reason, use, charged, pending })
 
 type Redemption = NonNullable<TokenHistory['redemption']>
 
