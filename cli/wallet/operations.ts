@@ -206,6 +206,7 @@ export async function restoreWallet(
   const damaged = tokens
     .filter(token => isUnsigned({ members, network: backup.network }, token))
     .map(({ group, index }) => serialText(members, group.bank, group.publication, index))
+  const ofUnknownBanks = tokens.filter(({ group }) => !members.certificate(group.bank)).length
   checkVacant(folder)
   // A genesis.json alone does not make a folder a network's: a wallet on its own machine may keep one in its folder.
   if (statOf(join(folder, 'genesis.json')) && ['users', 'validators'].some(part => statOf(join(folder, part))))
@@ -228,6 +229,10 @@ export async function restoreWallet(
     folder,
     unchecked: tokens.filter(({ state }) => state.kind === 'unchecked').length,
     open: entries.filter(isOpenEntry).length,
+    ...(ofUnknownBanks > 0 && {
+      ofUnknownBanks,
+      note: 'some tokens name an unknown certificate: if mupib user balance still has them at other banks after mupib user recover, restore another copy',
+    }),
     ...(damaged.length > 0 && {
       damaged,
       note: 'the damaged tokens fail their signatures and pay for nothing: restore another copy, or go on with mupib user recover',

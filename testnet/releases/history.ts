@@ -45,7 +45,7 @@ async function trade(mupib: CommandLine): Promise<void> {
   await addUser(mupib, 'alice', 500, 100)
   await mupib.run('user pay --user alice --vendor vendor-1 --item tea --price 7')
   await mupib.run('user return --user alice --count 10')
-  await mupib.run(`channel open --user alice --vendor vendor-1 --payments 50 --expires ${lifeDays}d`)
+  await mupib.run(`channel open --user alice --vendor vendor-1 --payments 50 --expires ${lifeDays}d --yes`)
   await mupib.run('channel pay --user alice --count 5')
 
   await addUser(mupib, 'bob', 100, 20)

@@ -46,6 +46,17 @@ it('takes a damaged token out of a return that the bank refuses because of it', 
   expect([world.moneyOf(wallet), wallet.restoration.restoredAt]).toEqual([9n, restoredAt])
 })
 
+it('keeps the time of a return that it has made smaller', async () => {
+  const { wallet } = await restore(damageSignature)
+  const [{ entry }] = await wallet.returnUnchecked()
+  expect(entry.time).toBeLessThan(entry.payment.time)
+})
+
+it("names the tokens whose bank's fingerprint is damaged", async () => {
+  const { report } = await restore(({ group }) => Object.assign(group, { bank: changed(group.bank) }))
+  expect(report).toMatchObject({ ofUnknownBanks: 10, note: expect.stringContaining('another copy') })
+})
+
 it('reports nothing about a sound backup', async () => {
   const { report } = await restore(() => {})
   expect(Object.keys(report)).toEqual(['name', 'folder', 'unchecked', 'open'])
