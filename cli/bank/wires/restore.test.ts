@@ -103,3 +103,17 @@ it.for([
   await world.cli('import', file)
   expect([context().applications.admittingIban(name), await world.balances()]).toEqual([confirmed, { [name]: 1 }])
 })
+
+it('a deposit pays arrears at once, and so does its note', async () => {
+  const { world, lose } = await bankWithCopy()
+  const text = world.reference('alice')
+  const files = [world.write([{ amount: 500, text }]), world.write([{ amount: -500, text, isReversal: true }])]
+  await world.cli('import', files[0])
+  await world.cli('debit', 'alice', '200', '--reference', 'out')
+  await world.cli('import', files[1])
+  await world.cli('deposit', 'alice', '300', '--reference', 'in')
+  expect(await world.balances()).toEqual({ alice: 100 })
+  await lose()
+  await world.cli('import', ...files)
+  expect(await world.balances()).toEqual({ alice: 100 })
+})
