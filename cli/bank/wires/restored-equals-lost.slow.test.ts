@@ -15,7 +15,7 @@ import { seedsIn } from './testing/histories.ts'
 import { inMemory, recoverFrom } from './testing/in-memory.ts'
 import { bankWithRealAccount, payeeIban } from './testing/world.ts'
 
-const seeds = seedsIn(process.env.EQUAL_SEEDS ?? '1-10,175,179,208')
+const seeds = seedsIn(process.env.EQUAL_SEEDS ?? '1-10,175,179,208,1975')
 const [dayMs, days] = [86_400_000, 6]
 const customers = ['alice', 'kiosk', 'shop']
 
