@@ -68,7 +68,6 @@ export class VendorChannels {
       () => listening?.vendor.stop(),
       () => listening?.host.stop(),
       () => this.live.watcher.stopped(),
-      () => this.live.signSpareClaims(),
       () => this.#goods?.close(),
       () => this.live.store.close(),
     )

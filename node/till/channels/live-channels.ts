@@ -1,13 +1,10 @@
 // The unsettled channels of a till, of every kind: accepts offers, acts on what the ledger certifies, and ends each
 // channel in time for its claim. A `ChannelKind` takes the payments and makes the claim.
 //
-// Only the key in a channel's terms can sign its claim. So the till keeps a signed spare claim for each running channel,
-// and submits that if it starts with a new key. It signs at its start, once a minute and at its stop, because a signature
-// for each payment would make payments dearer.
+// Only the key in a channel's terms can sign its claim. So the till stores a signed spare claim with each write of a
+// channel's earnings, and submits that if it starts with a new key.
 //
-// Limit: If a till crashes and next starts with a new key, it loses what its channels and tabs have earned in the last
-// minute before the crash. And whoever has a copy of a till's store can settle its running channels at what they had
-// earned by then.
+// Limit: Whoever has a copy of a till's store can settle its running channels at what they had earned by then.
 
 import { setMaxListeners } from 'node:events'
 import { bytesEqual } from '../../../proto/bytes.ts'
@@ -23,8 +20,8 @@ import { ChannelLedger } from '../../common/channel/relays.ts'
 import type { CertifiedStatus, ChannelStore, Consent, StoredChannel, VendorClaim } from '../../common/channel/store.ts'
 import { FailStop } from '../../common/party/fail-stop.ts'
 import type { PartyLog } from '../../common/party/party-log.ts'
-import { KeyedMutex, Mutex } from '../../common/runtime/mutex.ts'
-import { inTurns, timerMsUntil } from '../../common/runtime/timers.ts'
+import { KeyedMutex } from '../../common/runtime/mutex.ts'
+import { timerMsUntil } from '../../common/runtime/timers.ts'
 import type { VendorHome } from '../home.ts'
 import {
   type Accepted,
@@ -35,9 +32,6 @@ import {
   shortestWindowMs,
 } from './channel-offers.ts'
 import { ChannelWatcher } from './channel-watch.ts'
-
-/** How often a running till renews its spare claims, in milliseconds. */
-const spareEveryMs = 60_000
 
 /** A channel that the till has accepted, and that is not settled. */
 export interface Live extends Accepted {
@@ -65,8 +59,8 @@ export interface ChannelKind {
   holds(channel: Digest): boolean
   /** Returns whether a channel was accepted for goods that are no longer on sale. */
   isOfOtherGoods?(stored: StoredChannel): boolean
-  /** Returns what a channel has earned according to the store, if that is more than this index. */
-  earnedAbove(channel: Digest, index: number): Promise<Earned | undefined>
+  /** Returns what a channel has earned according to the store, or undefined if it has earned nothing. */
+  earned(channel: Digest): Promise<Earned | undefined>
   /** Continues what the till was doing with the live channels of this kind when it stopped. */
   resume(): Promise<void>
   /** Resolves once the till can serve channels of this kind. */
@@ -94,9 +88,7 @@ export class LiveChannels {
   readonly #live = new Map<Digest, Live>()
   readonly #offers = new KeyedMutex<Digest>()
   readonly #startedAt = Date.now()
-  readonly #signing = new Mutex()
   #watching: NodeJS.Timeout | undefined
-  #spareTimer: NodeJS.Timeout | undefined
 
   /** `windowMs` is the dispute window that the till asks for. */
   constructor(home: VendorHome, store: ChannelStore, windowMs: number, log: PartyLog) {
@@ -162,12 +154,10 @@ export class LiveChannels {
         misconduct: this.store.misconduct(channel)!,
       })),
     )
+    await Promise.all([...this.#live].map(([channel, live]) => this.#addSpareClaim(channel, live)))
     for (const kind of kinds) await kind.resume()
     this.#watchEnds()
     for (const { terms } of this.#live.values()) this.watcher.follow(terms)
-    const sign = (): void => void this.signSpareClaims().catch(this.failStop.stop)
-    this.#spareTimer = setInterval(sign, spareEveryMs).unref()
-    sign()
   }
 
   /** Ends a channel of a former key with its spare claim, unless it has ended. Returns whether it has a claim now. */
@@ -179,20 +169,13 @@ export class LiveChannels {
     return claim !== undefined
   }
 
-  /** Signs and stores a spare claim for each running channel that has earned more since its last one. */
-  signSpareClaims(): Promise<void> {
-    return this.#signing.run(async () => {
-      if (this.failStop.hasFailed) return
-      const claims: [Digest, VendorClaim][] = []
-      for await (const [channel, { kind, state }] of inTurns(this.#live)) {
-        if (!state || this.store.progress(channel)?.claim) continue
-        const earned = await kind.earnedAbove(channel, this.store.spareClaim(channel)?.index ?? 0)
-        if (!earned) continue
-        const vendor = signClose(channel, 'vendor', earned.index, this.home.key)
-        claims.push([channel, { form: 'vendor', ...earned, vendor }])
-      }
-      if (claims.length > 0) await this.store.putSpareClaims(claims)
-    })
+  /** Gives a running channel a spare claim if it has earned something and has none, as in a store of 0.5.0. */
+  async #addSpareClaim(channel: Digest, { kind }: Live): Promise<void> {
+    const earned =
+      !this.store.progress(channel)?.claim && !this.store.spareClaim(channel) && (await kind.earned(channel))
+    if (!earned) return
+    const vendor = signClose(channel, 'vendor', earned.index, this.home.key)
+    await this.store.write(channel, { spareClaim: { form: 'vendor', ...earned, vendor } })
   }
 
   /**
@@ -392,7 +375,6 @@ export class LiveChannels {
   stop(): void {
     this.failStop.beginClosing()
     this.#ending.abort()
-    clearInterval(this.#spareTimer)
     clearTimeout(this.#watching)
   }
 }

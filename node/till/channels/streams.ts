@@ -85,9 +85,9 @@ export class StreamChannels implements ChannelKind {
     return goods !== this.#goods.stamp
   }
 
-  async earnedAbove(channel: Digest, index: number): Promise<Earned | undefined> {
+  async earned(channel: Digest): Promise<Earned | undefined> {
     const last = await this.#store.lastPayment(channel)
-    return last && last.index > index ? { index: last.index, value: last.word } : undefined
+    return last && last.index > 0 ? { index: last.index, value: last.word } : undefined
   }
 
   async resume(): Promise<void> {

@@ -2,7 +2,7 @@
 // the effects: it stores every payment first, and then serves its unit.
 
 import { bytesEqual, toHex } from '../../../proto/bytes.ts'
-import type { ChannelClaim } from '../../../proto/channel/claims.ts'
+import { type ChannelClaim, signClose } from '../../../proto/channel/claims.ts'
 import type { Misconduct } from '../../../proto/channel/misconduct.ts'
 import type { Payment } from '../../../proto/channel/payment.ts'
 import { type ChannelTerms, channelDigest, signChannel } from '../../../proto/channel/terms.ts'
@@ -249,8 +249,13 @@ class VendorChannel {
       persists.find(effect => effect.misconduct)?.misconduct,
       persists.find(effect => effect.release)?.release,
     ]
-    await this.#options.store.write(this.#context.channel, {
-      payments: persists.flatMap(({ payments }) => payments ?? []),
+    const { channel } = this.#context
+    const payments = persists.flatMap(effect => effect.payments ?? [])
+    const { index = 0, word } = payments.at(-1) ?? {}
+    const vendor = index > 0 && signClose(channel, 'vendor', index, this.#options.key)
+    await this.#options.store.write(channel, {
+      payments,
+      spareClaim: vendor ? { form: 'vendor', index, value: word!, vendor } : undefined,
       progress: { phase: last.phase, count: last.checked, claim: this.#state.claim },
       ...(misconduct ? { misconduct } : {}),
       ...(release ? { release } : {}),

@@ -2,7 +2,6 @@
 // channel ends.
 import { type ChannelTerms, signChannel } from '../../../proto/channel/terms.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
-import { unitsFor } from '../../../proto/tabs/price.ts'
 import type { ChannelStatus } from '../../../proto/verdict.ts'
 import { checkSigned, checkTabTerms, servedUntil, tabOffer } from '../channels/channel-offers.ts'
 import type { ChannelKind, ChannelServer, Earned, Live, LiveChannels } from '../channels/live-channels.ts'
@@ -23,10 +22,10 @@ export class TabChannels implements ChannelKind, ChannelServer {
     return this.#channels.store.tab(channel) !== undefined
   }
 
-  async earnedAbove(channel: Digest, index: number): Promise<Earned | undefined> {
+  async earned(channel: Digest): Promise<Earned | undefined> {
     const { store } = this.#channels
     const [row, { terms }] = [store.tab<SellerRow>(channel)!, store.channel(channel)!]
-    return unitsFor(BigInt(row.spent), terms.unit) > index ? booksOf(terms, row).due() : undefined
+    return booksOf(terms, row).due()
   }
 
   async resume(): Promise<void> {

@@ -566,7 +566,7 @@ describe('a channel of a wallet', () => {
     const pair = await Pair.start()
     const channel = await pair.open()
     await pair.pay(2)
-    vi.spyOn(ChannelStore.prototype, 'putSpareClaims').mockResolvedValue()
+    vi.spyOn(ChannelStore.prototype, 'spareClaim').mockReturnValue(undefined)
     const renewed = await pair.world.withNewKey(pair.till)
     await expect(renewed.channels!.end(channel)).rejects.toMatchObject({ code: 'bad_key' })
   })
