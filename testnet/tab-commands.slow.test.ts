@@ -34,6 +34,8 @@ let wall: PaywallProcess
 let wallFlags: string[]
 /** The requests that have reached the upstream. */
 const seen = []
+/** Gets the function that answers a request for /v1/held. */
+let holding
 
 async function serveTools(request, response) {
   const tools = new McpServer({ name: 'shop', version: '1' })
@@ -52,6 +54,7 @@ function upstream(request, response) {
   if (name === 'mcp') return request.method === 'POST' ? serveTools(request, response) : response.writeHead(405).end()
   if (name === 'file') return response.end(Buffer.alloc(3 * MiB))
   if (name === 'feed') return response.end('a line\n'.repeat(250))
+  if (name === 'held' && holding) return holding(() => response.end('held'))
   if (name === 'endless') return response.write('a beginning')
   if (name === 'moved') return response.writeHead(302, { location: '/v1/quote?x' }).end()
   if (name === 'zipped') return response.writeHead(200, { 'content-encoding': 'gzip' }).end(gzipSync('unzipped'))
@@ -83,6 +86,7 @@ beforeAll(async () => {
   const prices = [
     '/v1/quote=10000micro',
     '/v1/plain=2',
+    '/v1/held=2',
     'POST /v1/mcp=upto:5',
     'POST /v1/chat/*=upto:5',
     '/v1/feed=10000micro/event',
@@ -301,6 +305,41 @@ it('an MCP client that knows only a URL pays for its tool calls through both pro
   expect(results.map(({ content }) => content[0].text)).toEqual(['noon', 'noon', 'noon'])
   await agent.close()
   expect((await stop()).said).toContain('shop gets 3\n')
+})
+
+it('fetch on a tab pays once if it is repeated after Ctrl-C', async () => {
+  const [dora, file] = [await newBuyer('dora'), path.join(world.net.dir, 'held')]
+  const words = [
+    'fetch',
+    `${wall.url}/v1/held`,
+    '--dir',
+    dora,
+    '--max-price',
+    '5',
+    '--tab',
+    '100',
+    '--quiet',
+    '-o',
+    file,
+  ]
+  const { promise: arrived, resolve } = Promise.withResolvers()
+  holding = answer => resolve({ answer })
+  const child = spawn(process.execPath, [programFile, ...words], { stdio: 'ignore' })
+  onTestFinished(() => void child.kill('SIGKILL'))
+  const { answer } = await arrived
+  holding = undefined
+  child.kill('SIGINT')
+  await once(child, 'exit')
+  answer()
+  const [{ channel }] = await json('channel', 'show', '--dir', dora)
+  const runs = () => seen.filter(({ url }) => url === '/v1/held').length
+  const spent = async () => (await json('vendor', 'sales', channel, '--dir', shop)).spent
+  await eventually(async () => expect(await spent()).toBe('2'))
+
+  await run(...words)
+  expect([fs.readFileSync(file, 'utf8'), runs(), await spent()]).toEqual(['held', 1, '2'])
+  await run(...words)
+  expect([fs.readFileSync(file, 'utf8'), runs()]).toEqual(['a quote', 2])
 })
 
 it('SIGKILL of the seller and of the buyer loses no money and no charge', { timeout }, async () => {

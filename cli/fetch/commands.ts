@@ -32,6 +32,7 @@ export function addFetchCommand(program: Command): void {
       file === '-' ? file : outputFile(file),
     )
   withLimitOptions(fetch)
+    .repeatable('idempotencyKey')
     .examples(
       'mupib fetch http://127.0.0.1:3000/articles/1 --dry-run --user alice',
       'mupib fetch http://127.0.0.1:3000/articles/1 --max-price 5 --budget 500/day --top-up 200 --user alice',
@@ -42,7 +43,7 @@ export function addFetchCommand(program: Command): void {
     .allowExcessArguments()
     .does(async (output, _url: string, flags: FetchFlags, command: Command) => {
       const hasJsonFlag = command.optsWithGlobals().json === true
-      return (await import('./fetching.ts')).runFetch(output, command.args, { ...flags, hasJsonFlag })
+      return (await import('./fetching.ts')).runFetch(output, command, { ...flags, hasJsonFlag })
     })
 }
 

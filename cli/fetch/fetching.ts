@@ -3,6 +3,7 @@
 // It differs from curl in three ways. `-d @FILE` keeps the file's line breaks. The headers `Expect` and
 // `Transfer-Encoding` are left out. `--json` only chooses the output, and a call that seems to use it for sending JSON
 // fails with a hint before it pays.
+import { randomBytes } from 'node:crypto'
 import { createWriteStream } from 'node:fs'
 import { Readable } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
@@ -12,19 +13,23 @@ import { currencyOf } from '../../node/common/party/currency.ts'
 import { exitCodes, toMupibError } from '../../node/common/runtime/errors.ts'
 import { readBytes } from '../../node/common/runtime/files.ts'
 import { atMost } from '../../node/common/runtime/timers.ts'
-import { type FetchLimits, PayingClient } from '../../node/wallet/http/paying-client.ts'
+import { openWalletHome } from '../../node/wallet/home.ts'
+import { type Fetched, type FetchLimits, PayingClient } from '../../node/wallet/http/paying-client.ts'
 import type { PaidRequestInit } from '../../node/wallet/http/public-types.ts'
-import { RepeatableRequest } from '../../node/wallet/http/repeatable-request.ts'
+import { RepeatableRequest, type RequestOptions } from '../../node/wallet/http/repeatable-request.ts'
 import { leastMaxOf } from '../../node/wallet/tabs/tab-call.ts'
 import type { WalletCore } from '../../node/wallet/wallet.ts'
+import { sha256Hex } from '../../proto/crypto/hash.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { printable } from '../../proto/formatting.ts'
 import { formatAmount } from '../../proto/money.ts'
 import { formatMicros, formatPrice, micro, minorText } from '../../proto/tabs/price.ts'
 import { readTabTerms, type TabTerms } from '../../proto/tabs/wire.ts'
 import { headerNames, readDemand, termsOf } from '../../proto/x402/headers.ts'
+import { checkNamesNoAttempt, withAttempt } from '../terminal/attempts.ts'
 import { type Output, pairs } from '../terminal/output.ts'
 import { checkNotInput } from '../terminal/output-paths.ts'
+import type { Command } from '../terminal/program.ts'
 import { withWallet } from '../wallet/operations.ts'
 import type { LimitFlags } from './limit-options.ts'
 import { bodyBytesMax, inCommandWords, limitsOf } from './limits.ts'
@@ -53,7 +58,8 @@ const jsonHint = `--json only chooses the output; send JSON with -H 'content-typ
 /** The wallet closes if a body takes longer than this many milliseconds, so that a download keeps no other command waiting. */
 const shortBodyMs = 500
 
-export async function runFetch(output: Output, operands: readonly string[], flags: FetchFlags): Promise<void> {
+export async function runFetch(output: Output, command: Command, flags: FetchFlags): Promise<void> {
+  const operands = command.args
   const [url, ...excess] = operands as [string, ...string[]]
   if (excess.length > 0)
     throw new MupibError('usage', `too many arguments: fetch takes one URL, and got ${operands.length}`, {
@@ -63,6 +69,35 @@ export async function runFetch(output: Output, operands: readonly string[], flag
   if (flags.maxPrice === undefined && !flags.dryRun)
     throw new MupibError('usage', 'say with --max-price what the call may cost', { hint: '--dry-run shows its price' })
   const init = await requestOf(flags, file)
+  if (flags.tab === undefined || flags.dryRun) {
+    checkNamesNoAttempt(command, '--tab')
+    return void (await fetchAndPrint(output, url, init, flags, file))
+  }
+  // The wallet stores a call that tokens pay, but none on a tab. So the command keeps an attempt for that.
+  const what = [url, init.method, init.headers, sha256Hex((init.body as Buffer | undefined) ?? Buffer.alloc(0))]
+  let isUndecided: true | undefined
+  const intent = { home: openWalletHome(output.dir, flags.user), what, isOpen: () => isUndecided }
+  await withAttempt(command, intent, async ({ earlier, store }) => {
+    const key = earlier ?? randomBytes(32).toString('hex')
+    const tabAttempt = { isRepeat: earlier !== undefined, key: () => store(key) }
+    const fetched = await fetchAndPrint(output, url, { ...init, tabAttempt }, flags, file)
+    if (fetched && mayStillBeCharged(fetched)) isUndecided = true
+  })
+}
+
+/** Returns whether a gateway has failed in the paywall's place, or the paywall is still working on an earlier attempt. */
+const mayStillBeCharged = ({ response, call }: Fetched): boolean =>
+  response.status === 409 || (response.status >= 400 && call?.charged === undefined)
+
+/** Makes the call, and prints its body. Returns undefined for a dry run. */
+async function fetchAndPrint(
+  output: Output,
+  url: string,
+  init: RequestOptions,
+  flags: FetchFlags,
+  file: string | undefined,
+): Promise<Fetched | undefined> {
+  let fetched: Fetched | undefined
   const print = (response: Response, isOnTab: boolean): Promise<void> =>
     printResponse(response, file, flags.include === true).catch(cause => Promise.reject(incomplete(cause, isOnTab)))
   let printed: Promise<void> | undefined
@@ -72,7 +107,7 @@ export async function runFetch(output: Output, operands: readonly string[], flag
     await wallet.learnCurrency()
     const limits = limitsOf(wallet, flags)
     if (flags.dryRun) return showPrice(output, wallet, await RepeatableRequest.of(url, init), limits)
-    const fetched = await new PayingClient(wallet, { waitsForBody: true }).fetch(limits, url, init)
+    fetched = await new PayingClient(wallet, { waitsForBody: true }).fetch(limits, url, init)
     const told = paidText(fetched, currencyOf(wallet.home))
     if (told) output.progress(told)
     if (fetched.response.status >= 400) process.exitCode = exitCodes.refused
@@ -99,6 +134,7 @@ export async function runFetch(output: Output, operands: readonly string[], flag
   // The body is whole, so the command succeeds even if the wallet does not open again.
   if (unanswered !== undefined)
     await inWallet(({ state }) => state.store.dropUnansweredCall(unanswered!)).catch(() => {})
+  return fetched
 }
 
 /** With these headers, curl's users choose how a body travels. Here it is always sent at once, with its length. */
@@ -205,7 +241,9 @@ async function printResponse(response: Response, file: string | undefined, withH
 
 function incomplete(cause: unknown, isOnTab: boolean): MupibError {
   const { code, message, hint } = toMupibError(cause)
-  const onTab = (code !== 'bug' && hint) || 'on a tab, a repeat without an idempotency key is a new call'
+  const onTab =
+    (code !== 'bug' && hint) ||
+    'give the same command again: it costs nothing, and gets status 410 if the seller cannot repeat the response'
   return new MupibError(code === 'bug' ? 'unreachable' : code, `the body is incomplete: ${message}`, {
     hint: isOnTab
       ? onTab

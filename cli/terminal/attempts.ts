@@ -105,7 +105,7 @@ export async function endAttempts(home: PartyHome, isPrinted: (handle: string) =
 
 function unfinished(command: Command, { id, time }: Stored): MupibError {
   // The arguments of the program itself lack the options that all commands share.
-  const words = command.parent!.parent!.args.map(quoted).join(' ')
+  const words = (command.parent!.parent ?? command.parent!).args.map(quoted).join(' ')
   const line = `mupib ${words.replace(/ --(finish|anew)[ =]\w+/, '')}${outputOf(command).yes ? ' --yes' : ''}`
   return new MupibError('unfinished', `an equal command of ${isoTime(time)} is unfinished, and may have moved money`, {
     hint: `to finish that one: ${line} --finish ${id}; to leave it and move the money anew: ${line} --anew ${id}`,

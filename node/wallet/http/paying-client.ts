@@ -24,8 +24,7 @@ import {
   responseGoneError,
 } from './paid-answer.ts'
 import { sendPayment } from './payment-sender.ts'
-import type { PaidRequestInit } from './public-types.ts'
-import { RepeatableRequest } from './repeatable-request.ts'
+import { RepeatableRequest, type RequestOptions } from './repeatable-request.ts'
 
 export interface FetchLimits extends CallLimits {
   readonly allowsPlainHttp: boolean
@@ -66,7 +65,7 @@ export class PayingClient {
   }
 
   /** Returns the server's response, whatever its status. Throws if the call could not be paid, or has no response. */
-  async fetch(limits: FetchLimits, input: string | URL | Request, init?: PaidRequestInit): Promise<Fetched> {
+  async fetch(limits: FetchLimits, input: string | URL | Request, init?: RequestOptions): Promise<Fetched> {
     const request = await RepeatableRequest.of(input, init)
     this.#wallet.checkOpen()
     const { key, signal } = request

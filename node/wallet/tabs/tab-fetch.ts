@@ -151,7 +151,7 @@ export class TabFetch {
     }
     await discard(response)
     const url = request.urlToPay(response, allowsPlainHttp)
-    const takesTokens = !paid && readDemand(required!, network) !== undefined
+    const takesTokens = !paid && !request.tabAttempt?.isRepeat && readDemand(required!, network) !== undefined
     try {
       const tabs = await this.#wallet.tabs()
       const quote = await tabs.quote(terms, url)
@@ -184,7 +184,8 @@ export class TabFetch {
     const { call, quote, url, item } = begun
     let response: Response
     try {
-      const [voucher, extensions] = [await call.voucher(item), withIdentifier(undefined, request.identifier)]
+      const voucher = await call.voucher(item)
+      const extensions = withIdentifier(undefined, request.identifier ?? request.tabAttempt?.key())
       const header = voucherHeader(this.#wallet.home.network, quote, voucher, extensions, paid?.name)
       response = await request.sendPaid(url, header)
     } catch (error) {
@@ -239,7 +240,7 @@ const isUnsent = ({ cause }: MupibError): boolean =>
 
 const mayBeCharged = (call: BuyerCall, message: string, cause?: unknown): MupibError =>
   new MupibError('unreachable', message, {
-    hint: 'the call may be charged; a repeat is paid only once with an idempotency key, or from this process within a minute',
+    hint: 'the call may be charged; a repeat is paid once with an idempotency key, from this process within a minute, or by the same mupib fetch',
     payment: call.name,
     cause,
   })
