@@ -119,7 +119,7 @@ const unbalanced = (what: string): MupibError =>
   new MupibError('store_corrupt', `the journal does not balance: ${what}`, { hint: 'do not use this export' })
 
 export const shiftedNote =
-  'a restore has booked the lost entries that no note or signature dates on the day of its recovery: if this period differs from a file that you have kept, export the periods since the backup again'
+  'a restore has dated the lost entries that no note has by their signature, or else by the day of its recovery: if this period differs from a file that you have kept, export the periods since the backup again'
 
 /** Prints on stdout, and waits while its reader is behind. */
 async function print(text: string): Promise<void> {

@@ -1,3 +1,5 @@
+import { syncBuiltinESMExports } from 'node:module'
+import os from 'node:os'
 import { parse } from 'csv-parse/sync'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { Books } from '../../node/bank/accounts/books.ts'
@@ -39,7 +41,7 @@ it.for([13 * hourMs, 40 * dayMs])(
     const books = new Books(context())
     vi.setSystemTime(noon + ahead)
     await books.deposit(books.accountsNamed('alice')[0].key, 1n, 'ahead')
-    await journalPeriod(books.context, { end: noon + ahead - 1 })
+    await expect(journalPeriod(books.context, { end: noon + ahead - 1 })).rejects.toMatchObject({ code: 'too_early' })
     vi.setSystemTime(noon + hourMs)
     await deposit(20, 'right')
     expect(await day(0)).toEqual(['0', 'ahead 1', 'right 21', '21'])
@@ -53,6 +55,21 @@ it('believes a clock that has jumped ahead once somebody else confirms it', asyn
   books.context.calendar.reached(Date.now())
   await books.deposit(books.accountsNamed('alice')[0].key, 1n, 'corrected')
   expect(await day(1)).toEqual(['0', 'corrected 1', '1'])
+})
+
+it('believes the clock of a host that has slept, and closes the period that has ended meanwhile', async () => {
+  const { context, noon, day } = await bankAtNoon()
+  const books = new Books(context())
+  vi.setSystemTime(noon + dayMs)
+  const slept = vi.spyOn(os, 'uptime').mockReturnValue(os.uptime() + dayMs / 1_000)
+  syncBuiltinESMExports()
+  onTestFinished(() => {
+    slept.mockRestore()
+    syncBuiltinESMExports()
+  })
+  await journalPeriod(books.context, { end: noon + dayMs / 2 })
+  await books.deposit(books.accountsNamed('alice')[0].key, 1n, 'awake')
+  expect(await day(1)).toEqual(['0', 'awake 1', '1'])
 })
 
 it('keeps later bookings in their own days after an offline one under a clock that was ahead', async () => {

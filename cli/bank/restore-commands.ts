@@ -14,7 +14,7 @@ export function addRestoreCommands(bank: Command): void {
     .option(...offline)
     .examples('mupib bank missing')
     .does(async (output, options: { offline?: boolean }) => {
-      const listed = await withBooks(output, options, operations => operations.missing())
+      const listed = await withBooks(output, options, operations => operations.missing({}))
       output.result(listed, ({ missing, dismissed }) =>
         [
           ...dismissed.map(({ id, what, reason, time }) => `${id}  ${what}: dismissed at ${time}, "${reason}"`),

@@ -205,7 +205,7 @@ interface Outcome extends Pick<Statement, 'credits' | 'debits'> {
 async function bookFiles(output: Output, books: Books, files: Files, options: ImportOptions): Promise<Outcome> {
   const { read, leftOut } = files
   const bank = books.wires
-  const missing = async () => (await books.missing()).missing
+  const missing = async () => (await books.missing({ only: 'files' })).missing
   const isRestore = files.isRestore || (await missing()).some(({ kind }) => kind === 'import')
   const statements = pagesOf(read.filter(({ isNotification }) => !isNotification))
   const notifications = read.filter(({ isNotification }) => isNotification)

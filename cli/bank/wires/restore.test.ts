@@ -2,6 +2,7 @@ import * as fs from 'node:fs'
 import { expect, it } from 'vitest'
 import { openAccount } from '../../../node/bank/accounts/opening.ts'
 import { Enrolments } from '../../../node/bank/joining/enrolments.ts'
+import { beforeNotes } from '../../../node/bank/notes/store.ts'
 import { identify } from '../../../node/testing/parties/bank.ts'
 import { userKey } from '../../../node/testing/parties/homes.ts'
 import { toHex } from '../../../proto/bytes.ts'
@@ -57,6 +58,44 @@ it.for([
   expect(await world.balances()).toEqual({ alice: 5_000 })
   expect(await world.cli('unmatched')).toContainEqual(expect.objectContaining({ amount: '5000', reason: 'late' }))
   expect((await world.cli('missing')).missing).toEqual([])
+})
+
+it('BN10: a late credit waits again after a restore of a copy from before notes', async () => {
+  const world = await bankWithRealAccount()
+  const { context, backUp } = await inMemory(world.net.dir)
+  const putBack = await backUp()
+  const { noon, monday, tuesday } = await withLateCredit(world)
+  // The first import is from before notes.
+  const [, ...items] = (await context().notes.unnoted()).filter(({ item }) => item.kind !== 'account')
+  await putBack()
+  await context().write(context().notes.putMissing(beforeNotes, { item: { kind: 'unnoted', since: 0 } }))
+  await recoverFrom(context(), items)
+  await world.cli('import', noon, monday, tuesday)
+  expect(await world.balances()).toEqual({ alice: 5_000 })
+  expect((await world.cli('missing')).missing).toMatchObject([{ kind: 'unnoted' }])
+})
+
+it('BN10: a second restore books the export that has stood in for a lost file', async () => {
+  const world = await bankWithRealAccount()
+  const { context, backUp } = await inMemory(world.net.dir)
+  const entries = [{ amount: 500, text: world.reference('alice') }]
+  await world.cli('import', world.write(entries))
+  const [putBack, known] = [await backUp(), context().notes.lastItem]
+  const [lost, next] = [world.write(entries), world.write(entries)]
+  await world.cli('import', lost, next)
+  const items = await context().notes.unnoted()
+  await putBack()
+  await recoverFrom(context(), items)
+  const { item } = await world.refusal('import', next)
+  const standIn = world.write(entries, { id: 'export', date: '2027-01-12', opening: 500 })
+  await world.cli('import', standIn)
+  await world.cli('dismiss', item, '--reason', 'lost')
+  await world.cli('import', next)
+  const later = (await context().notes.unnoted()).filter(({ number }) => number > known)
+  await putBack()
+  await recoverFrom(context(), [...items, ...later.map(of => ({ ...of, number: of.number + 100 }))])
+  await world.cli('import', standIn, next)
+  expect([await world.balances(), (await world.cli('missing')).missing]).toEqual([{ alice: 1_500 }, []])
 })
 
 it('BN10: a restore books no file before those that the notes have in front of it', async () => {

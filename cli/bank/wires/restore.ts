@@ -20,7 +20,7 @@ export interface Restored {
 }
 
 /** What `bookNoted` works with. */
-interface Noted extends Pick<Kept, 'statements' | 'batches'> {
+interface Noted extends Pick<Kept, 'statements' | 'batches' | 'decisions'> {
   readonly notifications: readonly Statement[]
   readonly missing: () => Promise<readonly MissingRow[]>
 }
@@ -35,15 +35,25 @@ const markOf = ({ head }: Statement): string => copyName(head)
 export async function bookNoted(
   bank: WireOperations,
   booker: Booker,
-  { statements, notifications, batches, missing }: Noted,
+  { statements, notifications, batches, decisions, missing }: Noted,
   leniency: Leniency,
   skipsMissing: boolean,
 ): Promise<void> {
   const marks = new Set([...statements.flat(), ...notifications].map(markOf))
+  const atFirst = await missing()
+  if (atFirst.some(({ kind }) => kind === 'unnoted')) {
+    // A copy from before notes also lacks files that no note names, and those come first. A file of decisions has the
+    // order of them all, which `restore` follows.
+    if (decisions.length > 0) return
+    const isUnnamed = (page: Statement): boolean => !atFirst.some(({ mark }) => mark === markOf(page))
+    await booker.addNotifications(notifications.filter(isUnnamed))
+    await booker.bookAll(
+      statements.filter(pages => pages.every(isUnnamed)),
+      { ignoresNumbers: leniency.ignoresNumbers },
+    )
+  }
   for (const tried = new Set<string>(); ; booker.dated = {}) {
     const rows = await missing()
-    // A copy from before notes also lacks files that no note names, and those come first.
-    if (rows.some(({ kind }) => kind === 'unnoted')) return
     const next = rows.find(({ id, kind, mark }) => (mark || kind === 'decision') && !tried.has(id))
     if (!next) return
     tried.add(next.id)
@@ -57,7 +67,7 @@ export async function bookNoted(
       // The lost store may have got the pages of a statement at different times.
       const due = next.time ? pages.filter(isDue) : pages
       const [misfit] = (await booker.bookAll([due], { ...leniency, ignoresNumbers: true })).values()
-      if (misfit && !skipsMissing) throw stoppedAt(misfit)
+      if (misfit && !skipsMissing) await bookAfterStandIns(booker, due, misfit, statements, rows)
     } else if (batch && !skipsMissing) await bank.bookBatch({ batch })
     else if (notifications.some(isDue)) await booker.addNotifications(notifications.filter(isDue))
     else if (!skipsMissing && rows.some(({ mark }) => mark && marks.has(mark)))
@@ -71,6 +81,23 @@ export async function bookNoted(
         },
       )
   }
+}
+
+/**
+ * Books a statement that follows a lost file. An earlier restore may have booked another export in that file's place, and
+ * noted it only then, behind this one. Throws the misfit if no such export closes the gap.
+ */
+async function bookAfterStandIns(
+  booker: Booker,
+  due: Pages,
+  misfit: MupibError,
+  statements: readonly Pages[],
+  rows: readonly MissingRow[],
+): Promise<void> {
+  const isStandIn = (pages: Pages): boolean =>
+    pages[0]!.head.openingDate < due[0]!.head.openingDate && rows.some(({ mark }) => mark === markOf(pages[0]!))
+  const misfits = await booker.bookAll([...statements.filter(isStandIn), due], { ignoresNumbers: true })
+  if (misfits.has(due)) throw stoppedAt(misfit)
 }
 
 /** Returns the batches and the decisions in the order in which they were made, since each may depend on the other kind. */

@@ -43,14 +43,14 @@ export async function checkUnpledged(
 export async function collectDebts(context: Context, keys: readonly AccountId[]): Promise<void> {
   if (!keys.some(key => mayOwe(context, key))) return
   const debtors = new Set(keys.map(key => context.accounts.heirOf(key)))
-  await context.write(draftCollection(context, debtors, await unbackedOf(context, [...debtors])).operations)
+  await context.write((await draftCollection(context, debtors, await unbackedOf(context, [...debtors]))).operations)
 }
 
 /** Like `collectDebts`, for all customers. */
 export async function collectAllDebts(context: Context): Promise<void> {
   const { channels, tokens } = context
   const files = (await channels.unbacked()).map(channel => channels.file(channel)!)
-  const { operations } = draftCollection(context, (await tokens.debts()).keys(), files)
+  const { operations } = await draftCollection(context, (await tokens.debts()).keys(), files)
   // Stores of earlier versions lack the index of these channels by party, so write it again.
   await context.write([...files.flatMap(file => channels.putUnbacked(file, true)), ...operations])
 }
@@ -70,11 +70,18 @@ function debtorsPaidBy({ accounts, tokens }: Context, { file, payout }: ChannelC
   return tokens.debt(accounts.heirOf(payout.vendor)) > 0n ? [payout.client, payout.vendor] : [payout.client]
 }
 
-function draftCollection(context: Context, debtors: Iterable<AccountId>, files: readonly EscrowChannel[]): BooksDraft {
-  const draft = context.draft()
-  for (const debtor of debtors) collectTokenDebt(context, draft, debtor)
-  for (const file of files) fundChannel(context, draft, file)
-  return draft
+/** A recovered deposit may fund a later channel, whose entries must not get the deposit's date. */
+function draftCollection(
+  context: Context,
+  debtors: Iterable<AccountId>,
+  files: readonly EscrowChannel[],
+): Promise<BooksDraft> {
+  return context.calendar.redating(undefined, async () => {
+    const draft = context.draft()
+    for (const debtor of debtors) collectTokenDebt(context, draft, debtor)
+    for (const file of files) fundChannel(context, draft, file)
+    return draft
+  })
 }
 
 /** Returns the channels without escrow in which the owners of these keys take part, under any of their keys. */

@@ -172,11 +172,12 @@ function describe({ accounts, home }: Context, [publication]: Place, item: Lacki
   }
 }
 
-/** Lists what is missing, oldest first. */
-export async function listMissing(context: Context): Promise<MissingRow[]> {
+/** Lists what is missing, oldest first. With `filesOnly`, it leaves out the accounts and entries, which may be very many. */
+export async function listMissing(context: Context, filesOnly = false): Promise<MissingRow[]> {
   const rows: MissingRow[] = []
   let lacksImport = false
   for await (const { place, item, cause } of context.notes.missing()) {
+    if (filesOnly && !isOrdered(item) && item.kind !== 'unnoted') continue
     const [what, advice] = describe(context, place, item)
     const id = idOf(place, item)
     if (context.notes.isDismissed(id)) continue

@@ -109,7 +109,7 @@ async function apply(draft: WireDraft, request: DecisionRequest): Promise<boolea
   return true
 }
 
-/** A restore books batches before their decisions, so debits look like payouts that a later decision settles. */
+/** A restore without notes books batches before their decisions, so debits look like payouts that a later decision settles. */
 async function dropSuspicions(draft: WireDraft): Promise<void> {
   const suspects = (await draft.store.urgent()).filter(({ reason }) => reason === 'maybe_payout')
   if (suspects.length > 0) await draft.loadPending()
@@ -231,7 +231,8 @@ async function decideWire(draft: WireDraft, { decision, isRestored }: DecisionRe
   if (!found) throw notFound(subject)
   const booking = bookingOf(draft, found)
   if (booking) {
-    // A restore opens accounts and reads notifications first, so it books wires that the lost store had kept waiting.
+    // A restore without notes opens accounts and reads notifications first, so it books wires that the lost store had
+    // kept waiting.
     const isEarly = found.decision === undefined && (found.account || booking.as === 'split')
     const mayUndo = isRestored
       ? (subjectPrint || isEarly) && !isDependent(booking)

@@ -51,8 +51,9 @@ async function wireLike(
 }
 
 /**
- * Returns the credit that a decision has set a debit against. A restore reads notifications first, so an earlier reversal
- * may now have undone this credit instead of an equal one of the same account. In that case, it returns the equal credit.
+ * Returns the credit that a decision has set a debit against. A restore without notes reads notifications first, so an
+ * earlier reversal may now have undone this credit instead of an equal one of the same account. In that case, it returns
+ * the equal credit.
  */
 export async function citedCredit(
   store: WireStore,

@@ -3,3 +3,4 @@ export { availableParallelism, cpus, hostname, loadavg } from 'node:os'
 
 export const homedir = (): string => '/home'
 export const tmpdir = (): string => '/tmp'
+export const uptime = (): number => performance.now() / 1_000

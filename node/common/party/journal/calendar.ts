@@ -8,6 +8,8 @@
 // command with `--offline`. Those entries count in the period of their date.
 //
 // Limit: Each report on a period, and each page of its statements, reads the list of all later backdated entries.
+import { uptime } from 'node:os'
+import { MupibError } from '../../../../proto/errors.ts'
 import { clockSkewMsMax } from '../../http/signed-http.ts'
 import type { Database, WriteOp } from '../../storage/database.ts'
 import { codec, column, type Table, table } from '../table.ts'
@@ -33,6 +35,7 @@ export class Calendar {
   #noted: number | undefined
   /** Adding the monotonic clock gives a time that is known to have come, whatever the host's clock says. */
   #origin = Date.now() - performance.now()
+  readonly #bootedAt = Date.now() - 1_000 * uptime()
 
   /** The table `closed` has the time up to which the party has reported on its journal. */
   constructor(database: Database, closed: Table<readonly [], number>, timeOf: (entry: number) => number | undefined) {
@@ -48,8 +51,10 @@ export class Calendar {
 
   /** A clock that has jumped ahead counts only once somebody else confirms it. */
   #capped(time: number): number {
-    const known = Math.round(this.#origin + performance.now())
-    return time > known + clockSkewMsMax ? known : time
+    const known = (): number => Math.round(this.#origin + performance.now())
+    // The monotonic clock stands still while the host sleeps, but the uptime goes on.
+    if (time > known() + clockSkewMsMax) this.reached(this.#bootedAt + 1_000 * uptime())
+    return time > known() + clockSkewMsMax ? known() : time
   }
 
   get #earliest(): number {
@@ -73,10 +78,11 @@ export class Calendar {
     return this.#noted
   }
 
-  /** Runs work that books a note of this time again. Nothing else may book meanwhile. */
+  /** Runs work that books a note of this time again, or without a time, work that belongs to no note. Nothing else may book meanwhile. */
   async redating<T>(time: number | undefined, work: () => Promise<T>): Promise<T> {
+    const outer = this.#noted
     this.#noted = time && this.#capped(time)
-    return work().finally(() => (this.#noted = undefined))
+    return work().finally(() => (this.#noted = outer))
   }
 
   /** Returns the rows that have to be written with a new entry. */
@@ -88,10 +94,18 @@ export class Calendar {
 
   /**
    * Dates no further entry before the bounds of a period that have passed. Otherwise a clock that steps back would change
-   * its report. The caller writes the returned rows at once.
+   * its report. The caller writes the returned rows at once. Throws `too_early` if only a jump of the clock has passed a bound.
    */
   rowsToClose({ start = 0, end = 0 }: Span): WriteOp[] {
-    const passed = Math.max(0, ...[start, end].filter(bound => bound <= this.#capped(Date.now())))
+    const passed = Math.max(0, ...[start, end].filter(bound => bound <= Date.now()))
+    if (passed > this.#capped(Date.now()))
+      throw new MupibError(
+        'too_early',
+        "this period has ended only by a jump of the service's clock, so it may still change",
+        {
+          hint: 'correct the clock; if it is right, restart the service',
+        },
+      )
     if (passed <= this.#earliest) return []
     this.#closedUpTo = passed
     return [this.#closed.put([], passed)]
