@@ -41,6 +41,12 @@ async function connect() {
   return { send, socket: ours.maConn.socket, attacker, victim, theirs: layersOf(victim, attacker), isCut }
 }
 
+/** Stands for the megabytes that the kernel takes first. */
+function fill(socket) {
+  vi.spyOn(socket, 'write').mockReturnValue(false)
+  vi.spyOn(socket, 'writableLength', 'get').mockReturnValue(socket.writableHighWaterMark)
+}
+
 const [syn, reset] = [1, 8]
 
 function header(type: number, flag: number, stream: number, length: number): Buffer {
@@ -63,8 +69,7 @@ describe('a connection', () => {
     ['data', 40, 1024 * 1024],
   ])('is cut if %s pile up for a peer that does not read', async (_, frames, bytes) => {
     const { theirs, isCut } = await connect()
-    // stands for the megabytes that the kernel takes first
-    vi.spyOn(theirs.maConn.socket, 'write').mockReturnValue(false)
+    fill(theirs.maConn.socket)
     for (let frame = 0; frame < frames; frame++) theirs.muxer.send(new Uint8Array(bytes))
     expect(theirs.muxer.maConn.status).toBe('aborted')
     await until(isCut)
@@ -74,7 +79,7 @@ describe('a connection', () => {
     const { send, theirs, isCut } = await connect()
     send(Buffer.concat(Array.from({ length: 20 }, (_, at) => header(1, syn, 101 + 2 * at, 0))))
     await until(() => theirs.muxer.streams.length === 20)
-    vi.spyOn(theirs.maConn.socket, 'write').mockReturnValue(false)
+    fill(theirs.maConn.socket)
     for (let frame = 0; frame < networkLimits.unsentFrames - 10; frame++) theirs.muxer.send(new Uint8Array(12))
     expect(() => theirs.muxer.abort(new Error('a bad frame'))).not.toThrow()
     await until(isCut)
