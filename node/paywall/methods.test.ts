@@ -115,3 +115,8 @@ it('runs no handler for a preflight with a body', async () => {
   const headers = { origin: page, 'access-control-request-method': 'POST' }
   expect((await fetch(`${url}/ask`, { method: 'OPTIONS', headers, body: 'a question' })).status).toBe(405)
 })
+
+it('answers 404 to a method without a route, with refuseUnpriced', async () => {
+  const url = await shop.listen(await servers.middleware(paywall(till, prices, { refuseUnpriced: true })))
+  expect((await fetch(`${url}/api/report`, { method: 'POST' })).status).toBe(404)
+})
