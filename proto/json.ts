@@ -146,3 +146,7 @@ export function parseStrictJson(text: string, maxLength: number, code: ErrorCode
   }
   throw new MupibError(code, 'a field is named twice', { hint: 'remove one of the two' })
 }
+
+/** Parses JSON that is only to be written again. Each number keeps its digits, which a double would round. */
+export const parseExactly = (json: string): unknown =>
+  JSON.parse(json, (_key, value, { source }) => (typeof value === 'number' ? JSON.rawJSON(source!) : value))
