@@ -36,6 +36,7 @@ let wallFlags: string[]
 const seen = []
 /** Gets the function that answers a request for /v1/held. */
 let holding
+let isFilmWhole = false
 
 async function serveTools(request, response) {
   const tools = new McpServer({ name: 'shop', version: '1' })
@@ -55,6 +56,10 @@ function upstream(request, response) {
   if (name === 'file') return response.end(Buffer.alloc(3 * MiB))
   if (name === 'feed') return response.end('a line\n'.repeat(250))
   if (name === 'held' && holding) return holding(() => response.end('held'))
+  if (name === 'film') response.setHeader('content-length', 3 * MiB)
+  if (name === 'film' && !isFilmWhole)
+    return response.write(Buffer.alloc(2 * MiB), () => setTimeout(() => response.destroy(), 200))
+  if (name === 'film') return response.end(Buffer.alloc(3 * MiB))
   if (name === 'endless') return response.write('a beginning')
   if (name === 'moved') return response.writeHead(302, { location: '/v1/quote?x' }).end()
   if (name === 'zipped') return response.writeHead(200, { 'content-encoding': 'gzip' }).end(gzipSync('unzipped'))
@@ -87,6 +92,7 @@ beforeAll(async () => {
     '/v1/quote=10000micro',
     '/v1/plain=2',
     '/v1/held=2',
+    '/v1/film=3',
     'POST /v1/mcp=upto:5',
     'POST /v1/chat/*=upto:5',
     '/v1/feed=10000micro/event',
@@ -340,6 +346,34 @@ it('fetch on a tab pays once if it is repeated after Ctrl-C', async () => {
   expect([fs.readFileSync(file, 'utf8'), runs(), await spent()]).toEqual(['held', 1, '2'])
   await run(...words)
   expect([fs.readFileSync(file, 'utf8'), runs()]).toEqual(['a quote', 2])
+})
+
+it('a download on a tab that is cut runs three more times for free, and then keeps its partial file', async () => {
+  const [emma, file] = [await newBuyer('emma'), path.join(world.net.dir, 'film')]
+  const words = [
+    'fetch',
+    `${wall.url}/v1/film`,
+    '--dir',
+    emma,
+    '--max-price',
+    '5',
+    '--tab',
+    '100',
+    '--quiet',
+    '-o',
+    file,
+  ]
+  const outcome = async () => {
+    const { errors } = await run(...words)
+    const [{ spent }] = await json('channel', 'show', '--dir', emma)
+    return [errors && JSON.parse(errors).error.code, spent]
+  }
+  for (let cut = 0; cut < 4; cut++) expect(await outcome()).toEqual(['unreachable', '3'])
+  expect(await outcome()).toEqual(['response_gone', '3'])
+  expect(fs.statSync(file).size).toBeGreaterThan(MiB)
+  expect(await outcome()).toEqual(['unreachable', '6'])
+  isFilmWhole = true
+  expect([await outcome(), fs.statSync(file).size]).toEqual([['', '6'], 3 * MiB])
 })
 
 it('SIGKILL of the seller and of the buyer loses no money and no charge', { timeout }, async () => {

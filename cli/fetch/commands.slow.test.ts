@@ -70,6 +70,24 @@ it('a buyer without a key that is killed, or whose body is cut, pays once for th
   expect(market.charged).toHaveLength(4)
 }, 120_000)
 
+it('a repeat after more than ten minutes is refused, and --finish gets the paid response', async () => {
+  const market = await Market.start()
+  const limits = ['--max-price', '2', '--top-up', '10']
+  const killed = startFetch(market, '/a', ...limits)
+  market.loseResponse = killed.kill
+  await killed.ended
+  market.loseResponse = undefined
+  const attempt = path.join(
+    market.folder,
+    fs.readdirSync(market.folder).find(name => name.startsWith('attempt_')),
+  )
+  const stored = JSON.parse(fs.readFileSync(attempt, 'utf8'))
+  fs.writeFileSync(attempt, JSON.stringify({ ...stored, time: stored.time - 660_000 }))
+  expect(codeOf(await run(...argumentsOf(market, '/a', limits)))).toEqual([1, 'unfinished'])
+  const [, body] = await startFetch(market, '/a', ...limits, '--finish', stored.id).ended
+  expect([body, market.charged]).toEqual(['answer 1', [2]])
+}, 120_000)
+
 it('a buyer that is killed during a call that fails gets its tokens back with its next command', async () => {
   const market = await Market.start({ '/*': { price: 2, timeoutSeconds: 4 } })
   const killed = startFetch(market, '/a', '--max-price', '2', '--top-up', '10')

@@ -16,17 +16,16 @@ import { atMost } from '../../node/common/runtime/timers.ts'
 import { openWalletHome } from '../../node/wallet/home.ts'
 import { type Fetched, type FetchLimits, PayingClient } from '../../node/wallet/http/paying-client.ts'
 import type { PaidRequestInit } from '../../node/wallet/http/public-types.ts'
-import { RepeatableRequest, type RequestOptions } from '../../node/wallet/http/repeatable-request.ts'
+import { RepeatableRequest } from '../../node/wallet/http/repeatable-request.ts'
 import { leastMaxOf } from '../../node/wallet/tabs/tab-call.ts'
 import type { WalletCore } from '../../node/wallet/wallet.ts'
-import { sha256Hex } from '../../proto/crypto/hash.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { printable } from '../../proto/formatting.ts'
 import { formatAmount } from '../../proto/money.ts'
 import { formatMicros, formatPrice, micro, minorText } from '../../proto/tabs/price.ts'
 import { readTabTerms, type TabTerms } from '../../proto/tabs/wire.ts'
 import { headerNames, readDemand, termsOf } from '../../proto/x402/headers.ts'
-import { checkNamesNoAttempt, withAttempt } from '../terminal/attempts.ts'
+import { withAttempt } from '../terminal/attempts.ts'
 import { type Output, pairs } from '../terminal/output.ts'
 import { checkNotInput } from '../terminal/output-paths.ts'
 import type { Command } from '../terminal/program.ts'
@@ -69,72 +68,77 @@ export async function runFetch(output: Output, command: Command, flags: FetchFla
   if (flags.maxPrice === undefined && !flags.dryRun)
     throw new MupibError('usage', 'say with --max-price what the call may cost', { hint: '--dry-run shows its price' })
   const init = await requestOf(flags, file)
-  if (flags.tab === undefined || flags.dryRun) {
-    checkNamesNoAttempt(command, '--tab')
-    return void (await fetchAndPrint(output, url, init, flags, file))
-  }
-  // The wallet stores a call that tokens pay, but none on a tab. So the command keeps an attempt for that.
-  const what = [url, init.method, init.headers, sha256Hex((init.body as Buffer | undefined) ?? Buffer.alloc(0))]
-  let isUndecided: true | undefined
-  const intent = { home: openWalletHome(output.dir, flags.user), what, isOpen: () => isUndecided }
+  const request = await RepeatableRequest.of(url, init)
+  if (flags.dryRun) return inWallet(output, flags, (wallet, limits) => showPrice(output, wallet, request, limits))
+  let answered: Fetched | undefined
+  const isOpen = (_key: string, failure?: MupibError): true | undefined => isUnfinished(answered, failure) || undefined
+  const intent = { home: openWalletHome(output.dir, flags.user), what: [request.fingerprint], isOpen }
   await withAttempt(command, intent, async ({ earlier, store }) => {
     const key = earlier ?? randomBytes(32).toString('hex')
-    const tabAttempt = { isRepeat: earlier !== undefined, key: () => store(key) }
-    const fetched = await fetchAndPrint(output, url, { ...init, tabAttempt }, flags, file)
-    if (fetched && mayStillBeCharged(fetched)) isUndecided = true
+    const attempt = { key, store: (): void => void store(key) }
+    let printing: { readonly printed: Promise<void> } | undefined
+    await inWallet(output, flags, async (wallet, limits) => {
+      const fetched = await new PayingClient(wallet).fetch(limits, url, { ...init, attempt })
+      if (earlier && fetched.call && fetched.response.status === 410) throw goneError()
+      answered = fetched
+      printing = await beginPrinting(output, wallet, fetched, file, flags.include === true)
+    })
+    await printing?.printed
   })
 }
 
-/** Returns whether a gateway has failed in the paywall's place, or the paywall is still working on an earlier attempt. */
-const mayStillBeCharged = ({ response, call }: Fetched): boolean =>
-  response.status === 409 || (response.status >= 400 && call?.charged === undefined)
-
-/** Makes the call, and prints its body. Returns undefined for a dry run. */
-async function fetchAndPrint(
+function inWallet(
   output: Output,
-  url: string,
-  init: RequestOptions,
   flags: FetchFlags,
-  file: string | undefined,
-): Promise<Fetched | undefined> {
-  let fetched: Fetched | undefined
-  const print = (response: Response, isOnTab: boolean): Promise<void> =>
-    printResponse(response, file, flags.include === true).catch(cause => Promise.reject(incomplete(cause, isOnTab)))
-  let printed: Promise<void> | undefined
-  /** The number of a payment whose body was still arriving when the wallet closed. */
-  let unanswered: number | undefined
-  const call = async (wallet: WalletCore): Promise<void> => {
+  work: (wallet: WalletCore, limits: FetchLimits) => Promise<void>,
+): Promise<void> {
+  const withLimits = async (wallet: WalletCore): Promise<void> => {
     await wallet.learnCurrency()
-    const limits = limitsOf(wallet, flags)
-    if (flags.dryRun) return showPrice(output, wallet, await RepeatableRequest.of(url, init), limits)
-    fetched = await new PayingClient(wallet, { waitsForBody: true }).fetch(limits, url, init)
-    const told = paidText(fetched, currencyOf(wallet.home))
-    if (told) output.progress(told)
-    if (fetched.response.status >= 400) process.exitCode = exitCodes.refused
-    const { response, entry, call: onTab } = fetched
-    // A stream on a tab needs the wallet until its end.
-    const isStream = onTab !== undefined && onTab.charged === undefined
-    try {
-      if (isStream) return await print(response, true)
-    } finally {
-      if (onTab) output.progress(await tabPaidText(onTab, currencyOf(wallet.home)))
-    }
-    printed = print(response, onTab !== undefined)
-    const isWhole = await atMost(
-      shortBodyMs,
-      printed.then(() => true),
-    )
-    if (isWhole && entry) await wallet.state.store.dropUnansweredCall(entry.number)
-    else if (flags.idempotencyKey === undefined) unanswered = entry?.number
+    await work(wallet, limitsOf(wallet, flags))
   }
-  const inWallet = (work: typeof call): Promise<void> =>
-    withWallet(output.dir, flags.user, work, output.json ? undefined : output.progress)
-  await inWallet(call).catch(error => Promise.reject(inCommandWords(error)))
-  await printed
-  // The body is whole, so the command succeeds even if the wallet does not open again.
-  if (unanswered !== undefined)
-    await inWallet(({ state }) => state.store.dropUnansweredCall(unanswered!)).catch(() => {})
-  return fetched
+  const opened = withWallet(output.dir, flags.user, withLimits, output.json ? undefined : output.progress)
+  return opened.catch(error => Promise.reject(inCommandWords(error)))
+}
+
+/** Returns whether a repeat has to continue a call, beyond the failures after which any command's outcome is unknown. */
+function isUnfinished(answered: Fetched | undefined, failure: MupibError | undefined): boolean {
+  if (!answered) return failure?.code === 'payment_pending'
+  // The body is paid for and incomplete, unless the buyer's own limit has ended it.
+  if (failure) return failure.code !== 'price_too_high' && failure.code !== 'over_budget'
+  const { response, call } = answered
+  // The paywall is still working on an earlier attempt, or a gateway has failed in its place.
+  return call !== undefined && (response.status === 409 || (response.status >= 400 && call.charged === undefined))
+}
+
+/** As an error, the seller's answer does not overwrite the part of a file that has arrived. */
+const goneError = (): MupibError =>
+  new MupibError('response_gone', 'the first attempt was charged, and the seller cannot repeat its response', {
+    hint: 'the same command now makes a new call, which is charged',
+  })
+
+/** Says what was paid, and prints the body for as long as the wallet has to stay open. `printed` resolves at the body's end. */
+async function beginPrinting(
+  output: Output,
+  { home }: WalletCore,
+  fetched: Fetched,
+  file: string | undefined,
+  withHead: boolean,
+): Promise<{ readonly printed: Promise<void> }> {
+  const { response, call } = fetched
+  const told = paidText(fetched, currencyOf(home))
+  if (told) output.progress(told)
+  if (response.status >= 400) process.exitCode = exitCodes.refused
+  const print = (): Promise<void> =>
+    printResponse(response, file, withHead).catch(cause => Promise.reject(incomplete(cause)))
+  try {
+    // A stream on a tab needs the wallet until its end.
+    if (call && call.charged === undefined) return { printed: Promise.resolve(await print()) }
+  } finally {
+    if (call) output.progress(await tabPaidText(call, currencyOf(home)))
+  }
+  const printed = print()
+  await atMost(shortBodyMs, printed)
+  return { printed }
 }
 
 /** With these headers, curl's users choose how a body travels. Here it is always sent at once, with its length. */
@@ -239,15 +243,12 @@ async function printResponse(response: Response, file: string | undefined, withH
   }
 }
 
-function incomplete(cause: unknown, isOnTab: boolean): MupibError {
+function incomplete(cause: unknown): MupibError {
   const { code, message, hint } = toMupibError(cause)
-  const onTab =
-    (code !== 'bug' && hint) ||
-    'give the same command again: it costs nothing, and gets status 410 if the seller cannot repeat the response'
   return new MupibError(code === 'bug' ? 'unreachable' : code, `the body is incomplete: ${message}`, {
-    hint: isOnTab
-      ? onTab
-      : 'give the same command again within ten minutes; if the seller can repeat the response, that costs nothing',
+    hint:
+      (code !== 'bug' && hint) ||
+      'give the same command again; if the seller can repeat the response, that costs nothing',
     cause,
   })
 }

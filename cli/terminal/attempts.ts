@@ -65,6 +65,8 @@ const finalRefusals: readonly ErrorCode[] = [
   'token_value',
   'too_late',
   'already_settled',
+  'payment_declined',
+  'response_gone',
 ]
 
 /** The files of the attempts that this process is working on. */

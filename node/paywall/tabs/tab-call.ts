@@ -6,7 +6,8 @@
 // TC5 It costs the maximum only if the buyer has ended it after receiving a part of the body, and a charge is still due
 //     when that time is over. Otherwise a buyer could read an answer, and leave just before its charge.
 // TC6 A call that is charged uses up its idempotency key. A repeat costs nothing, and gets the stored response, or
-//     `response_gone` if the response was a stream, was metered or was interrupted.
+//     `response_gone` if the response was a stream, was metered or was interrupted. A download at a fixed price runs again
+//    for free, as in PW2.
 // TC7 A retry that names a charged call without a key is answered in the same way, but from memory. It runs no handler.
 //
 // Limit: A seller can charge a call on a tab, and then withhold its response.
@@ -21,7 +22,7 @@ import { currencyOf } from '../../common/party/currency.ts'
 import type { AdmittedCall, CallListener, Side } from '../../till/tabs/tab.ts'
 import { type Demand, errorAnswer, goneAnswer, privateHeader, termsHeader } from '../answers.ts'
 import type { StoredResponse } from '../call-store.ts'
-import type { Produced } from '../calls.ts'
+import { type Produced, rerunsMax } from '../calls.ts'
 import type { HeldResponse } from '../held-response.ts'
 import { keyOf } from '../keys.ts'
 import type { Seller } from '../seller.ts'
@@ -60,6 +61,8 @@ export class TabCall implements CallListener {
   /** `interrupted`: a call with upTo has ended early, and waits for its handler's charges. */
   #phase: 'working' | 'streaming' | 'interrupted' | 'ended' = 'working'
   #hasHandlerEnded = false
+  /** An earlier call has paid for this download (TC6). */
+  #isRerun = false
   /** The first condition of TC5. */
   #hasBuyerLeftWithBody = false
   #timer: NodeJS.Timeout | undefined
@@ -92,7 +95,9 @@ export class TabCall implements CallListener {
     const outcome = await this.#outcome.promise
     if ('instead' in outcome) return outcome.instead
     if (this.#phase === 'working') clearTimeout(this.#timer)
-    const isDue = outcome.status < 400 && !this.#exchange.isFreeRedirect()
+    const isDue = outcome.status < 400 && !this.#isRerun && !this.#exchange.isFreeRedirect()
+    if (isDue && key && outcome.isDownload && this.#price.kind === 'fixed' && this.#phase === 'working')
+      await this.#keep(key, undefined, rerunsMax)
     if (isDue && outcome.response && !isMetered(this.#price) && this.#phase === 'working') {
       if (key) await this.#keep(key, outcome.response)
       else this.#seller.recentResponses.set(recentName, outcome.response)
@@ -127,7 +132,10 @@ export class TabCall implements CallListener {
         void (this.#call!.charged > 0n && !calls.chargedWith(key) ? this.#keep(key).then(endTurn) : endTurn())
       return undefined
     }
+    if (endTurn && earlier && this.#price.kind === 'fixed')
+      this.#isRerun = await calls.store.takeRerun(key).catch(() => false)
     endTurn?.()
+    if (this.#isRerun) return undefined
     if (!earlier || earlier.isOpen)
       return this.#fail(409, 'payment_pending', 'another call with this key has not ended')
     return this.#repeat(calls.store.response(earlier.name))
@@ -142,8 +150,8 @@ export class TabCall implements CallListener {
   }
 
   /** Never rejects. A write that fails stops the till, which then cuts this call. */
-  #keep(key: Digest, response?: StoredResponse): Promise<void> {
-    return this.#seller.calls.store.putTabCall(key, callName(this.#payment.voucher), response).catch(() => {})
+  #keep(key: Digest, response?: StoredResponse, reruns = 0): Promise<void> {
+    return this.#seller.calls.store.putTabCall(key, callName(this.#payment.voucher), response, reruns).catch(() => {})
   }
 
   #run(call: AdmittedCall, user: string): HeldResponse {
@@ -311,7 +319,8 @@ export class TabCall implements CallListener {
     // The buyer must not get a status, because it takes any failed call to be free.
     if (by === 'buyer' || !isWorking) this.#hangUp(by)
     // TC2. Otherwise a buyer could have handlers run for nothing.
-    if (by === 'buyer' && this.#held && this.#price.kind === 'fixed') this.#call?.chargeUpTo(this.#price.amount)
+    if (by === 'buyer' && this.#held && this.#price.kind === 'fixed' && !this.#isRerun)
+      this.#call?.chargeUpTo(this.#price.amount)
     this.#endInterrupted()
     if (isWorking)
       this.#outcome.resolve({ instead: this.#fail(503, 'stopped', 'the till has closed the tab or stopped') })

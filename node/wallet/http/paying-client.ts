@@ -51,14 +51,9 @@ export class PayingClient {
   readonly #keys = new KeyedMutex<string>()
   readonly #abandoned: AbandonedCalls
   readonly #onTabs: TabFetch
-  readonly #waitsForBody: boolean
 
-  /**
-   * Only one client may pay from an open wallet, because it takes the unanswered calls in the store as abandoned. With
-   * `waitsForBody`, a call stays unanswered until its caller drops it from the store.
-   */
-  constructor(wallet: WalletCore, { waitsForBody = false } = {}) {
-    this.#waitsForBody = waitsForBody
+  /** Only one client may pay from an open wallet, because it takes the unanswered calls in the store as abandoned. */
+  constructor(wallet: WalletCore) {
     this.#wallet = wallet
     this.#abandoned = new AbandonedCalls(wallet.state.store)
     this.#onTabs = new TabFetch(wallet)
@@ -125,6 +120,7 @@ export class PayingClient {
     if (!demand) return { response }
     const url = request.urlToPay(response, limits.allowsPlainHttp)
     request.signal?.throwIfAborted()
+    request.attempt?.store()
     const paid = { url, request: request.digest }
     const { key, fingerprint } = request
     const extensions = withIdentifier(demand.extensions, request.identifier)
@@ -135,8 +131,7 @@ export class PayingClient {
     })
     const call = { ...paid, entry: entry.number, header }
     // The receipt's write also marks the call as answered, which saves a write of its own.
-    const drops =
-      key === undefined && !this.#waitsForBody ? [this.#wallet.state.store.deleteUnansweredCall(call.entry)] : undefined
+    const drops = key === undefined ? [this.#wallet.state.store.deleteUnansweredCall(call.entry)] : undefined
     const sent = await this.#abandoned.watch(request, call, () => sendPayment(this.#wallet, request, call, drops))
     if (drops && !sent.entry.receipt) await this.#abandoned.forget(call)
     return resultOf(sent)
@@ -152,7 +147,7 @@ export class PayingClient {
     const repeat = () =>
       this.#repeat(request, call).catch(error => (finalCodes.includes(error?.code) ? undefined : Promise.reject(error)))
     const fetched = await this.#abandoned.watch(request, call, repeat)
-    if (!fetched || !this.#waitsForBody) await this.#abandoned.forget(call)
+    await this.#abandoned.forget(call)
     return fetched
   }
 

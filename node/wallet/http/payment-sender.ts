@@ -98,6 +98,12 @@ async function undecided(
   call: KeyedCall,
   cause: MupibError,
 ): Promise<MupibError> {
+  if (request.attempt)
+    return new MupibError(cause.code, cause.message, {
+      ...cause.fields,
+      hint: 'the call may be charged; repeat the same command, and it is paid only once',
+      cause,
+    })
   const idempotencyKey = request.idempotencyKey ?? randomUUID()
   if (request.idempotencyKey === undefined) await store.write([store.putKeyedCall(keyDigest(idempotencyKey), call)])
   const hint = `the call may be charged; repeat it with the idempotency key ${idempotencyKey}, and it is paid only once`

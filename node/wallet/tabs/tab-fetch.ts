@@ -151,7 +151,7 @@ export class TabFetch {
     }
     await discard(response)
     const url = request.urlToPay(response, allowsPlainHttp)
-    const takesTokens = !paid && !request.tabAttempt?.isRepeat && readDemand(required!, network) !== undefined
+    const takesTokens = !paid && readDemand(required!, network) !== undefined
     try {
       const tabs = await this.#wallet.tabs()
       const quote = await tabs.quote(terms, url)
@@ -184,8 +184,8 @@ export class TabFetch {
     const { call, quote, url, item } = begun
     let response: Response
     try {
-      const voucher = await call.voucher(item)
-      const extensions = withIdentifier(undefined, request.identifier ?? request.tabAttempt?.key())
+      request.attempt?.store()
+      const [voucher, extensions] = [await call.voucher(item), withIdentifier(undefined, request.identifier)]
       const header = voucherHeader(this.#wallet.home.network, quote, voucher, extensions, paid?.name)
       response = await request.sendPaid(url, header)
     } catch (error) {
