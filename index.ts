@@ -1,12 +1,14 @@
 // The package `mupib`. docs/reference/library.md describes it.
-import type { CallInfo } from './node/paywall/types.ts'
+import type { CallInfo } from './node/extensions/paywall/seller/types.ts'
 
-export { openTill } from './node/paywall/open-till.ts'
-export { paywall } from './node/paywall/paywall.ts'
-export type * from './node/paywall/types.ts'
-export { openWallet } from './node/wallet/http/open-wallet.ts'
-export type * from './node/wallet/http/public-types.ts'
+export { followBlocks } from './cli/node/library.ts'
+export { openWallet } from './node/extensions/paywall/buyer/open-wallet.ts'
+export type * from './node/extensions/paywall/buyer/public-types.ts'
+export { openTill } from './node/extensions/paywall/seller/open-till.ts'
+export { paywall } from './node/extensions/paywall/seller/paywall.ts'
+export type * from './node/extensions/paywall/seller/types.ts'
 export { type ErrorCode, MupibError } from './proto/errors.ts'
+export type * from './proto/feed-types.ts'
 export { type Verification, type VerificationOptions, verify } from './proto/verify/library.ts'
 export { startTestnet, type Testnet, type TestnetOptions } from './testnet/start-testnet.ts'
 

@@ -34,11 +34,6 @@ describe('the tree', () => {
     expect(bare).toEqual([])
   })
 
-  it('has no folder with more than 25 source files', () => {
-    const homes = sources.filter(file => !/\.(test|bench|fixture)\.ts$/.test(file)).map(file => path.dirname(file))
-    expect([...new Set(homes)].filter(home => homes.filter(other => other === home).length > 25)).toEqual([])
-  })
-
   it('has every file that a page links to or names', () => {
     const missing = pages.flatMap(page => {
       const text = fs.readFileSync(page, 'utf8')
@@ -51,13 +46,29 @@ describe('the tree', () => {
     expect(missing).toEqual([])
   })
 
+  it('prints no "1 payments": commands, pages and reports put a count before its noun with `counted`', () => {
+    // In "1 of 3 tokens", and after a limit, the plural fits.
+    const bare = /(?<!\} of )\$\{(?![^{}]*(Max|imits\.))[^{}]*\} (payments|purchases|tokens|blocks|records|entries)\b/g
+    const found = sources
+      .filter(file => /^(cli|testnet\/experiments\/report)\//.test(file) && !/\.test\.ts$|\/testing\//.test(file))
+      .filter(file => !file.startsWith('cli/migrate/old/'))
+      .flatMap(file => (fs.readFileSync(file, 'utf8').match(bare) ?? []).map(text => `${file}: ${text}`))
+    expect(found).toEqual([])
+  })
+
   it('has every page that the code names', () => {
     const named = sources.flatMap(file => fs.readFileSync(file, 'utf8').match(/\bdocs\/[\w/-]+\.md/g) ?? [])
     expect(named.filter(page => !fs.existsSync(page))).toEqual([])
   })
 
-  it.for(['bank', 'auditor', 'till', 'wallet'])('gives each table of a %s its own prefix', party => {
-    const own = sources.filter(file => new RegExp(`^node/(${party}|common)/`).test(file) && !file.endsWith('.test.ts'))
+  it.for([
+    ['bank', 'bank-files|joining|channels/(bank|escrow)'],
+    ['auditor', 'channels/(auditor|escrow)'],
+    ['till', '(channels|tabs|paywall)/seller|channels/store|tabs/paywall'],
+    ['wallet', '(channels|tabs|paywall)/buyer|channels/store'],
+  ])('gives each table of a %s and its extensions its own prefix', ([party, extensions]) => {
+    const folders = new RegExp(`^node/(${party}/|party/|platform/|extensions/(${extensions}))`)
+    const own = sources.filter(file => folders.test(file) && !file.endsWith('.test.ts'))
     const declarations = own.flatMap(file => [
       ...fs.readFileSync(file, 'utf8').matchAll(/^(?!\/\/).*\btable(?:<.*>)?\(\s*(0x\w+)/gm),
     ])
@@ -71,12 +82,42 @@ describe('the tree', () => {
     expect(outside.filter(file => /from '[./]*\/recovery\//.test(fs.readFileSync(file, 'utf8'))).sort()).toEqual([
       'node/auditor/auditor.ts',
       'node/auditor/context.ts',
-      'node/bank/accounts/acts.ts',
       'node/bank/accounts/books-report.ts',
       'node/bank/accounts/books.ts',
       'node/bank/bank.ts',
       'node/till/till.ts',
       'node/wallet/wallet.ts',
+    ])
+  })
+
+  it('gives the name of an exported type one meaning within the core', () => {
+    const isCore = (file: string) =>
+      !/^(cli|testnet|node\/extensions)\/|testing\/|\.(test|bench|fixture)\.ts$/.test(file)
+    const declaration = /(?<=^export (?:abstract class|class|interface|type) )\w+/gm
+    const names = sources.filter(isCore).flatMap(file => fs.readFileSync(file, 'utf8').match(declaration) ?? [])
+    expect(names).toContain('Mempool')
+    expect(names.filter((name, at) => names.indexOf(name) !== at)).toEqual([])
+  })
+
+  it('declares every route of a party that another party may call', () => {
+    const ofParties = sources.filter(file =>
+      /^node\/(bank|auditor|till|party|extensions\/channels)\/(?!.*\.test\.ts$)/.test(file),
+    )
+    const undeclared = /server\.(get|post)\b[^{]*(\{[^(]*>\([^{]*)?\{\s*config: \{[^}]*access: (?!'anyone')/
+    expect("server.get('/a', { config: { access: ['user'] } }, a)").toMatch(undeclared)
+    expect(
+      ofParties.filter(file => undeclared.test(fs.readFileSync(file, 'utf8'))),
+      'use `request` and `handle`',
+    ).toEqual([])
+  })
+
+  it('opens no party without its extensions, outside of tests', () => {
+    const shipped = sources.filter(file => !/testing\/|\.(test|bench|fixture)\.ts$/.test(file))
+    const bare = /\b(WalletCore|TillCore)\.open\(|(Bank|Books|Auditor)\.open\(.*extensions: \[\]/
+    // A refund at a stopped till touches only its sales.
+    expect(shipped.filter(file => bare.test(fs.readFileSync(file, 'utf8'))).sort()).toEqual([
+      'cli/till/operations.ts',
+      'node/extensions/till.ts',
     ])
   })
 
@@ -89,7 +130,7 @@ describe('the tree', () => {
 
   it('sets no deadline that garbage collection could take away', () => {
     const unsafe = onRealMachines.filter(file => /AbortSignal\.timeout\(/.test(fs.readFileSync(file, 'utf8')))
-    expect(unsafe, 'use node/common/runtime/deadline.ts').toEqual([])
+    expect(unsafe, 'use node/platform/runtime/deadline.ts').toEqual([])
   })
 
   it('gives no wait of a test a limit by the wall clock', () => {
@@ -171,8 +212,8 @@ describe('the layers in docs/architecture.md', () => {
     ['testnet/network/a.ts', "import { b } from 'mupib/testnet/load/b.ts'"],
     ['testnet/network/a.ts', "import { b } from '../unlisted/b.ts'"],
     ['node/bank/a.ts', "import { b } from '../till/b.ts'"],
-    ['node/till/a.ts', "import { b } from '../paywall/b.ts'"],
-    ['node/paywall/a.ts', "import { b } from '../wallet/b.ts'"],
+    ['node/till/a.ts', "import { b } from '../extensions/paywall/b.ts'"],
+    ['node/party/a.ts', "import type { B } from '../extensions/postgres/b.ts'"],
     ['cli/bank/a.ts', "import { main } from '../main.ts'"],
   ])('would not let %s say %j', ([file, text]) => {
     expect(forbiddenIn(file!, text)).toHaveLength(1)

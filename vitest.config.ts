@@ -1,6 +1,6 @@
-import { existsSync, readFileSync, statfsSync } from 'node:fs'
-import { defineConfig } from 'vitest/config'
-import { BaseSequencer, type TestSpecification } from 'vitest/node'
+import { existsSync, mkdirSync, readFileSync, statfsSync, writeFileSync } from 'node:fs'
+import { configDefaults, defineConfig } from 'vitest/config'
+import { BaseSequencer, type Reporter, type TestSpecification } from 'vitest/node'
 
 /** Tests of how soon a page shows something. Beside other tests they would measure those. */
 const timed = ['testnet/console/console.test.ts']
@@ -11,8 +11,12 @@ const rules = ['{proto,consensus,node/ledger}/**/*.test.ts']
 /** `npm run test:slow` runs these and the timed ones; `npm test` runs all others. */
 const slow = ['{node,cli,testnet}/**/*.slow.test.ts']
 
-/** The slow tests whose programs import `mupib`, and so need dist/. The others start sooner without that build. */
-const packaged = ['testnet/manual/examples.slow.test.ts', 'cli/fetch/tutorial.slow.test.ts']
+/** The slow tests that import `mupib` or pack it, and so need dist/. The others start sooner without that build. */
+const packaged = [
+  'testnet/package/package.slow.test.ts',
+  'testnet/manual/examples.slow.test.ts',
+  'cli/fetch/tutorial.slow.test.ts',
+]
 
 /**
  * Without timings from an earlier run, vitest starts the largest files first. Simulations are small files that run
@@ -25,6 +29,18 @@ class SimulationsFirst extends BaseSequencer {
   }
 }
 
+/** Keeps the seconds that each test file took in its latest run, the slowest first. `.ci/run` prints the top of the list. */
+const keepTimes: Reporter = {
+  onTestRunEnd(modules) {
+    const file = `${import.meta.dirname}/.build/test-times.json`
+    const seconds: Record<string, number> = existsSync(file) ? JSON.parse(readFileSync(file, 'utf8')) : {}
+    for (const module of modules) seconds[module.relativeModuleId] = Math.round(module.diagnostic().duration / 100) / 10
+    const slowestFirst = Object.entries(seconds).sort(([, a], [, b]) => b - a)
+    mkdirSync(`${import.meta.dirname}/.build`, { recursive: true })
+    writeFileSync(file, JSON.stringify(Object.fromEntries(slowestFirst), null, 2))
+  },
+}
+
 // Tests create, sync and remove thousands of stores. None needs a real disk: power losses are simulated.
 const memory = '/dev/shm'
 const mounts = existsSync('/proc/mounts') ? readFileSync('/proc/mounts', 'utf8') : ''
@@ -34,6 +50,7 @@ if (room && room.bavail * room.bsize > 2 ** 32) process.env.TMPDIR ??= memory
 
 export default defineConfig({
   test: {
+    reporters: [...configDefaults.reporters, keepTimes],
     sequence: { sequencer: SimulationsFirst },
     // Tests wait for clocks, disks and each other a third of the time, so this keeps two cores busy, and no more.
     maxWorkers: 3,

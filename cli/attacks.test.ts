@@ -1,13 +1,15 @@
 // What parties might try against each other, with a real bank, auditors, tills and wallets over HTTP and the real
 // ledger rules. Each test checks the exact answer and the effect on trust, tokens and money.
+
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { Auditor } from '../node/auditor/auditor.ts'
 import { openAuditorHome } from '../node/auditor/home.ts'
 import { createAuditorServer } from '../node/auditor/service.ts'
-import { signedCall } from '../node/common/http/client.ts'
-import { CertificateChecks, type Identity } from '../node/common/http/identity.ts'
-import { identityOf } from '../node/common/party/party-home.ts'
+import { auditorExtensions } from '../node/extensions/auditor.ts'
 import { layOutTokens } from '../node/ledger/form.ts'
+import { identityOf } from '../node/party/party-home.ts'
+import { signedCall } from '../node/platform/http/client.ts'
+import { CertificateChecks, type Identity } from '../node/platform/http/identity.ts'
 import { admit, decideBlock, identify, openAccount, revoke } from '../node/testing/parties/bank.ts'
 import { altered, type PaymentParts, payWith, userKey, writeHome } from '../node/testing/parties/homes.ts'
 import { PartyWorld } from '../node/testing/parties/party-world.ts'
@@ -39,7 +41,7 @@ async function startAuditor(name: string): Promise<void> {
     name,
   )
   const home = openAuditorHome(folder)
-  const auditor = await Auditor.open({ home })
+  const auditor = await Auditor.open({ extensions: auditorExtensions, home })
   auditors.set(name, auditor)
   const served = { identity: identityOf(home), checks: auditor.checks }
   await world.serve(name, createAuditorServer(auditor, served))

@@ -16,7 +16,8 @@ export const headings: Readonly<Record<string, Readonly<Record<string, string>>>
     'See a demonstration': 'demo shop',
     Run: 'up down generate',
     Watch: 'status console logs report',
-    Break: 'kill pause resume restart partition delay heal clock',
+    Break: 'kill pause resume restart cut partition delay heal clock',
+    Cheat: 'cheat',
     'Change validators': 'add-validator remove-validator rekey-validator',
     'Replay purchases': 'trace run',
   },
@@ -33,6 +34,7 @@ export const headings: Readonly<Record<string, Readonly<Record<string, string>>>
   },
   node: {
     Run: 'start status ready',
+    'Look at the ledger': 'blocks spread',
     'Look after the store': 'check snapshot prune',
     'After a lost store': 'rejoin restore',
   },

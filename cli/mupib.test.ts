@@ -48,7 +48,7 @@ it('finds a library that is linked as pnpm links it, after it has looked at its 
   fs.writeFileSync(path.join(store, 'its-dependency.js'), "module.exports = 'found'")
   fs.symlinkSync(path.join(store, 'library.js'), path.join(dir, 'node_modules/library.js'))
   fs.writeFileSync(path.join(dir, 'first.js'), '')
-  const interrupt = JSON.stringify(path.join(root, 'node/common/runtime/interrupt.ts'))
+  const interrupt = JSON.stringify(path.join(root, 'node/platform/runtime/interrupt.ts'))
   const source = `
     import { createRequire } from 'node:module'
     import { outliveOutput } from ${interrupt}

@@ -1,7 +1,7 @@
 // What a party keeps beside its store because it cannot write beside its config. The containers' test has real mounts.
 import * as fs from 'node:fs'
 import { expect, it, onTestFinished, vi } from 'vitest'
-import * as files from '../node/common/runtime/files.ts'
+import * as files from '../node/platform/runtime/files.ts'
 import { openWalletHome } from '../node/wallet/home.ts'
 import { joiningWorld } from './join/testing/world.ts'
 

@@ -5,13 +5,14 @@ import * as fs from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { expect, it, onTestFinished, vi } from 'vitest'
-import { wireOperations } from '../node/bank/wires/operations.ts'
-import { currencyIn } from '../node/common/party/currency-note.ts'
-import { writeRunFile } from '../node/common/runtime/run-file.ts'
+import { wireOperations } from '../node/extensions/bank-files/operations.ts'
+import { ChannelClient } from '../node/extensions/channels/buyer/client.ts'
+import { currencyIn } from '../node/party/currency-note.ts'
+import { writeRunFile } from '../node/platform/runtime/run-file.ts'
 import { admit, identify, openAccount } from '../node/testing/parties/bank.ts'
+import { channelsAt } from '../node/testing/parties/bank-world.ts'
 import { PartyWorld } from '../node/testing/parties/party-world.ts'
 import { until } from '../node/testing/waiting.ts'
-import { ChannelClient } from '../node/wallet/channels/client.ts'
 import { WalletState } from '../node/wallet/state.ts'
 import { MupibError } from '../proto/errors.ts'
 import { renewCertificate } from '../proto/issuing.ts'
@@ -109,7 +110,7 @@ const commands = [
   [
     'channel open --user alice --vendor kiosk --payments 5 --unit 2',
     undefined,
-    atBank('openChannel'),
+    ({ bank }) => [channelsAt(bank), 'open'],
     alice,
     -10,
     true,
@@ -226,7 +227,7 @@ it('a command that names the channel, or user recover, ends the attempt that it 
   await interrupt(argsOf(withdraw), [bank, 'issueFinal'], 'after')
   await cli('user recover --user alice')
   await cli(withdraw)
-  await interrupt(argsOf(`${open} --payments 5`), [bank, 'openChannel'], 'after')
+  await interrupt(argsOf(`${open} --payments 5`), [channelsAt(bank), 'open'], 'after')
   await cli(`channel open --user alice --channel ${(await cli('channel show --user alice'))[0].channel}`)
   await cli(`${open} --payments 5`)
   expect(before - alice(parties)).toBe(2 * 5 + 2 * 10)

@@ -6,9 +6,9 @@ import * as path from 'node:path'
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest'
-import { signedCall } from '../node/common/http/client.ts'
-import { CertificateChecks } from '../node/common/http/identity.ts'
-import { readRunFile } from '../node/common/runtime/run-file.ts'
+import { signedCall } from '../node/platform/http/client.ts'
+import { CertificateChecks } from '../node/platform/http/identity.ts'
+import { readRunFile } from '../node/platform/runtime/run-file.ts'
 import { createTestNetwork, type TestNetwork } from '../node/testing/client.ts'
 import { identify, revoke } from '../node/testing/parties/bank.ts'
 import { payWith, returnWith, userKey, writeHome } from '../node/testing/parties/homes.ts'
@@ -164,12 +164,16 @@ describe('bank and auditor', () => {
       })
       const blockFile = path.join(net.dir, 'block.json')
       fs.writeFileSync(blockFile, JSON.stringify({ payments }))
-      const told = json<{ answer: string; reason?: string }[]>(await run('auditor', 'submit', blockFile))
+      const told = json<{ digest: string; answer: string; reason?: string }[]>(
+        await run('auditor', 'submit', blockFile),
+      )
       expect(told.map(({ answer, reason }) => [answer, reason])).toEqual([
         ['approved', undefined],
         ['approved', undefined],
         ['declined', 'invalid_tokens'],
       ])
+      fs.writeFileSync(blockFile, (await run('auditor', 'payload', told[2]!.digest)).output)
+      expect(json(await run('auditor', 'submit', blockFile))).toEqual([told[2]])
       expect(json(await run('auditor', 'trust', holder))).toMatchObject({
         gamma: 1,
         blockSize: 5,

@@ -1,4 +1,4 @@
-// Rule 11: the end of an epoch, the start of the next, and standbys.
+// Rule 11: the end of an epoch, the start of the next, and observers.
 import { describe, expect, test } from 'vitest'
 import { firstViewOf } from '../proto/views.ts'
 import { otherEpochOf, restoredAfter } from './boundary.ts'
@@ -111,7 +111,7 @@ describe('11c: the next core', () => {
     expect(only(lone.wait(timeoutMs), 'build')).toMatchObject([{ view: first + 1 }])
   })
 
-  test('takes no closing block and no vote of the ended epoch from its journal', () => {
+  test('takes no closing block and no vote of the ended epoch from its WAL', () => {
     const old = vote(1, 'notarize', closing)
     const journal = [
       { type: 'block', block: closing },
@@ -123,7 +123,7 @@ describe('11c: the next core', () => {
     expect([core.view, core.blocks.size, core.rounds.size, heldVotesOf(core, 1)]).toEqual([first, 0, 0, undefined])
   })
 
-  test('signs only once validators of its epoch have answered, not standbys', () => {
+  test('signs only once validators of its epoch have answered, not observers', () => {
     const lone = inNextEpoch({ mayNotSignYet: true })
     for (const from of [1, 4, 5]) lone.feed({ type: 'heldVotes', from, held: undefined })
     expect(lone.core.signing).toBe('asking')
@@ -167,7 +167,7 @@ describe('11d: peers in other epochs', () => {
   })
 })
 
-describe('11e: a standby', () => {
+describe('11e: an observer', () => {
   test('commits what the validators finalize, and signs nothing', () => {
     const lone = new Lone({ self: 4 })
     const block = child(genesis.block, 1, { records: [record(1)] })

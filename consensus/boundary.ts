@@ -2,7 +2,7 @@
 import type { QuorumCertificate } from '../proto/chain.ts'
 import { epochOfView } from '../proto/views.ts'
 import { broadcast, type Core, fetchCertificate, type Turn, viewOf } from './state.ts'
-import type { FinalBlock, JournalEntry, Message, Restored } from './types.ts'
+import type { FinalBlock, Message, Restored, WalEntry } from './types.ts'
 
 /**
  * Returns the epoch of a message if it is not this core's. The shell cannot check its signatures with this epoch's keys,
@@ -42,7 +42,7 @@ export function endEpoch(turn: Turn, certificate: QuorumCertificate): void {
 /** Rule 11c: returns what the next epoch's core starts from. It inherits the pace, lost votes and a split. */
 export function restoredAfter(core: Core, seal: FinalBlock): Restored {
   const { timeoutDoublings, ageDoublings } = core.pace
-  const journal: JournalEntry[] = [
+  const journal: WalEntry[] = [
     { type: 'pace', timeoutDoublings, ageDoublings },
     { type: 'signFrom', view: core.signFrom },
   ]

@@ -15,7 +15,7 @@ export type Ask =
   /** Final blocks from this height on. */
   | { readonly type: 'chain'; readonly from: number }
 
-export type Answer =
+export type FetchResult =
   | { readonly type: 'block'; readonly block: Block | undefined }
   | { readonly type: 'certificate'; readonly certificates: readonly QuorumCertificate[] }
   | { readonly type: 'heldVotes'; readonly held: HeldVotes | undefined }
@@ -44,7 +44,7 @@ export interface Machine {
   wantsBlock(digest: Digest): boolean
   view(): number
   /** Lets an adversary lie when asked; honest machines omit it. */
-  answer?(ask: Ask, honest: Answer, from: number): Answer
+  answer?(ask: Ask, honest: FetchResult, from: number): FetchResult
 }
 
 /** Wraps a core without changing its behaviour. */

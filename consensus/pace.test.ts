@@ -131,14 +131,14 @@ describe('rule 10: the age limit', () => {
 })
 
 describe('rule 3c: the time of a block', () => {
-  test('a block that was too old on arrival is refused, with the difference of the clocks', () => {
+  test('a block that was too old on arrival is refused, with its age, for which no clock need be to blame', () => {
     const lone = new Lone()
     const old = child(genesis.block, 1, { time: lone.now })
     lone.now += limitMs + 1
     const effects = lone.propose(old)
     expect(votesIn(effects)).toEqual(['nullify 1'])
     expect(only(effects, 'report')[0]?.event).toMatchObject({
-      reason: 'its time is 1.5 s behind this clock',
+      reason: 'its time had passed 1.5 s before it arrived',
       leader: 1,
     })
   })

@@ -20,7 +20,7 @@
 // leader fails meanwhile, they wait longer for it than usual. Any other record that only one validator has waits up to
 // four seconds.
 import { skipReason } from './penalty.ts'
-import { bounds, type Core, journal, report, type Turn } from './state.ts'
+import { appendToWal, bounds, type Core, report, type Turn } from './state.ts'
 import { viewStart, viewTimeoutMs } from './work.ts'
 
 /** Timeouts and age limits are this multiple of what recent views needed. */
@@ -53,7 +53,7 @@ export function learnFromView(turn: Turn, isFinal: boolean): void {
   if (timeoutDoublings === pace.timeoutDoublings && ageDoublings === pace.ageDoublings) return
   if (timeoutDoublings !== pace.timeoutDoublings)
     report(turn, { type: 'timeoutChanged', timeoutMs: viewTimeoutMs(core) })
-  journal(turn, { type: 'pace', timeoutDoublings: pace.timeoutDoublings, ageDoublings: pace.ageDoublings }, false)
+  appendToWal(turn, { type: 'pace', timeoutDoublings: pace.timeoutDoublings, ageDoublings: pace.ageDoublings }, false)
 }
 
 /** Measures a view that ends with its proposal notarized. */

@@ -4,18 +4,18 @@ import type { Digest } from '../proto/crypto/hash.ts'
 import { limits } from '../proto/limits.ts'
 import { ageLimitMs } from './pace.ts'
 import {
+  appendToWal,
   bounds,
   broadcast,
   type Core,
   type FinalTip,
   fetchCertificate,
   finalView,
-  type Held,
-  journal,
   leaderAt,
   maySign,
   roundOf,
   type Turn,
+  type VoteDelay,
 } from './state.ts'
 import { addBlock, chainTo, confirmedOutcome, isSealed } from './tree.ts'
 import { idleProposalAt, viewTimeoutMs } from './work.ts'
@@ -61,9 +61,9 @@ export function propose(turn: Turn, view: number, parent: Digest, records: reado
   round.proposedAt = turn.now
   addBlock(turn, proposal.block)
   const node = core.blocks.get(proposal.block.digest)
-  if (node) node.journaled = true
-  journal(turn, { type: 'block', block: proposal.block }, true)
-  journal(turn, { type: 'ownProposal', proposal }, true)
+  if (node) node.isInWal = true
+  appendToWal(turn, { type: 'block', block: proposal.block }, true)
+  appendToWal(turn, { type: 'ownProposal', proposal }, true)
   broadcast(turn, { type: 'proposal', proposal })
 }
 
@@ -120,23 +120,23 @@ function createProposal(turn: Turn, extension: Extension, records: readonly Dige
 }
 
 /** What to do with a proposal for the current view. */
-export type Judgement =
+export type ProposalCheck =
   /** Wait: something is missing and has been requested, or the block's time has not come. */
-  | ({ readonly verdict: 'hold' } & Held)
+  | ({ readonly verdict: 'hold' } & VoteDelay)
   /** Nullify: it can never be valid. */
   | { readonly verdict: 'refuse'; readonly reason: string }
   /** Execute it, then vote. */
   | { readonly verdict: 'accept' }
 
-const hold = (reason: string, until?: number): Judgement => ({ verdict: 'hold', reason, until })
-const refuse = (reason: string): Judgement => ({ verdict: 'refuse', reason })
+const hold = (reason: string, until?: number): ProposalCheck => ({ verdict: 'hold', reason, until })
+const refuse = (reason: string): ProposalCheck => ({ verdict: 'refuse', reason })
 
 /**
  * Rule 3: judges only the block, which the leader signed. Its certificates were counted like any others, so it makes
  * no difference whether they came attached or earlier; a proposal that somebody stripped of them is held, not
  * refused.
  */
-export function judge(turn: Turn, { digest, header, records }: Block): Judgement {
+export function judge(turn: Turn, { digest, header, records }: Block): ProposalCheck {
   const { core } = turn
   const parentView = viewOfParent(core, header.parent)
   if (parentView === undefined) return askForParent(turn, header.parent)
@@ -161,9 +161,10 @@ export function judge(turn: Turn, { digest, header, records }: Block): Judgement
 }
 
 /** Rule 3c. A leader whose clock is behind its parent's time has to use the parent's time + 1 ms. */
-function judgeTime({ core, now }: Turn, { time, view }: Header, parent: Header): Judgement {
+function judgeTime({ core, now }: Turn, { time, view }: Header, parent: Header): ProposalCheck {
   const ageMs = (core.rounds.get(view)?.proposedAt ?? now) - time
-  if (ageMs > ageLimitMs(core)) return refuse(`its time is ${inSeconds(ageMs)} behind this clock`)
+  // A pause or a slow link makes a block as old as a wrong clock does, so the reason blames neither.
+  if (ageMs > ageLimitMs(core)) return refuse(`its time had passed ${inSeconds(ageMs)} before it arrived`)
   const waitMs = time - now - core.config.timing.driftMs
   if (waitMs <= 0 || time === parent.time + 1) return { verdict: 'accept' }
   const reason = `its time is ${inSeconds(time - now)} ahead of this clock`
@@ -181,7 +182,7 @@ function certifiedOutcome(core: Core, parent: Digest): Digest | undefined {
   return parent === core.final.block.digest ? core.final.outcome : core.certified.get(parent)?.outcome
 }
 
-function askForParent(turn: Turn, parent: Digest): Judgement {
+function askForParent(turn: Turn, parent: Digest): ProposalCheck {
   const known = turn.core.blocks.get(parent)
   // a leader may name a block of a view far ahead, whose certificate would be asked for until that view is over
   if (known && known.block.header.view < turn.core.view) fetchCertificate(turn, known.block.header.view)

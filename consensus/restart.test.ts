@@ -1,4 +1,4 @@
-// Rule 8: restarts, held votes, what is sent again, and what the journal keeps. The core is validator 0 of four
+// Rule 8: restarts, held votes, what is sent again, and what the WAL keeps. The core is validator 0 of four
 // unless a test says otherwise.
 import { describe, expect, test } from 'vitest'
 import { zeroDigest } from '../proto/crypto/hash.ts'
@@ -21,7 +21,7 @@ import {
   vote,
   votesIn,
 } from './testing/lone.ts'
-import type { HeldVotes, JournalEntry } from './types.ts'
+import type { HeldVotes, WalEntry } from './types.ts'
 
 const { timeoutMs } = defaultTiming
 const one = child(genesis.block, 1, { records: [record(1)] })
@@ -29,8 +29,8 @@ const two = child(one, 2)
 const three = child(two, 3)
 const tipOf = (block: typeof one) => ({ block, outcome: toyOutcome(block) })
 
-const ownVote = (...args: Parameters<typeof vote>): JournalEntry => ({ type: 'ownVote', vote: vote(...args) })
-const seen = (...args: Parameters<typeof certificate>): JournalEntry => ({
+const ownVote = (...args: Parameters<typeof vote>): WalEntry => ({ type: 'ownVote', vote: vote(...args) })
+const seen = (...args: Parameters<typeof certificate>): WalEntry => ({
   type: 'certificate',
   certificate: certificate(...args),
 })
@@ -112,7 +112,7 @@ describe('8a: nothing is signed before q−1 others told what they hold', () => 
 describe('8b: stored votes are sent again as stored', () => {
   test('those of the view, with the stored proposal; nothing is signed anew', () => {
     const own = proposal(one)
-    const journal: JournalEntry[] = [
+    const journal: WalEntry[] = [
       { type: 'block', block: one },
       { type: 'ownProposal', proposal: own },
       ownVote(1, 'notarize', one),
@@ -124,7 +124,7 @@ describe('8b: stored votes are sent again as stored', () => {
   })
 
   test('a block that was voted for is executed again, and its chain goes on', () => {
-    const journal = [{ type: 'block', block: one }, ownVote(0, 'notarize', one)] satisfies JournalEntry[]
+    const journal = [{ type: 'block', block: one }, ownVote(0, 'notarize', one)] satisfies WalEntry[]
     const lone = new Lone({ restored: { journal } })
     lone.vote(1, 'notarize', one)
     expect(votesIn(lone.vote(2, 'notarize', one))).toEqual(['finalize 1'])
@@ -142,7 +142,7 @@ describe('8b: stored votes are sent again as stored', () => {
   })
 
   test('a notarization that was seen is finalized now, unless the view was nullified', () => {
-    const block: JournalEntry = { type: 'block', block: one }
+    const block: WalEntry = { type: 'block', block: one }
     const lone = new Lone({ restored: { journal: [block, ownVote(0, 'notarize', one), seen('notarize', one)] } })
     expect(votesIn(lone.log)).toEqual(['finalize 1'])
     const given = new Lone({ restored: { journal: [block, ownVote(0, 'nullify', 1), seen('notarize', one)] } })
@@ -150,7 +150,7 @@ describe('8b: stored votes are sent again as stored', () => {
     expect(given.core.view).toBe(2)
   })
 
-  test('a finalization in the journal whose commit was lost is committed', () => {
+  test('a finalization in the WAL whose commit was lost is committed', () => {
     const lone = new Lone({ restored: { journal: [{ type: 'block', block: one }, seen('finalize', one)] } })
     expect(committed(lone.log)).toHaveLength(1)
   })
@@ -167,7 +167,7 @@ describe('8b: stored votes are sent again as stored', () => {
   })
 
   test('the stored vote of a single validator is a quorum', () => {
-    const journal = [{ type: 'block', block: one }, ownVote(0, 'notarize', one)] satisfies JournalEntry[]
+    const journal = [{ type: 'block', block: one }, ownVote(0, 'notarize', one)] satisfies WalEntry[]
     expect(committed(new Lone({ validators: 1, restored: { journal } }).log)).toEqual([tipOf(one)])
   })
 
@@ -177,7 +177,7 @@ describe('8b: stored votes are sent again as stored', () => {
   })
 })
 
-describe('8c: votes that the journal lacks suspend the node', () => {
+describe('8c: votes that the WAL lacks suspend the node', () => {
   test('a vote, or a proposal, in a view not decided at the start', () => {
     const lone = new Lone({ mayNotSignYet: true })
     const effects = lone.feed({ type: 'heldVotes', from: 1, held: held(1, vote(0, 'notarize', one)) })
@@ -193,13 +193,13 @@ describe('8c: votes that the journal lacks suspend the node', () => {
     expect(leader.core.signing).toBe('suspended')
   })
 
-  test('another vote than the journal has, in the same view', () => {
+  test('another vote than the WAL has, in the same view', () => {
     const lone = new Lone({ mayNotSignYet: true, restored: { journal: [ownVote(0, 'notarize', one)] } })
     lone.feed({ type: 'heldVotes', from: 1, held: held(1, vote(0, 'notarize', one, zeroDigest)) })
     expect(lone.core.signing).toBe('suspended')
   })
 
-  test('not votes that the journal has, nor votes of views decided before the start', () => {
+  test('not votes that the WAL has, nor votes of views decided before the start', () => {
     const journal = [ownVote(0, 'notarize', three), ownVote(0, 'nullify', 3)]
     const tip = tipOf(two)
     const lone = new Lone({
@@ -226,7 +226,7 @@ describe('8c: votes that the journal lacks suspend the node', () => {
     honest.propose(one)
     honest.feed({ type: 'heldVotes', from: 3, held: held(1, vote(0, 'notarize', one)) })
     honest.certificate('finalize', one)
-    // by now the core has forgotten what it signed since the start, which does not mean that the journal lost it
+    // by now the core has forgotten what it signed since the start, which does not mean that the WAL lost it
     honest.feed({ type: 'heldVotes', from: 2, held: held(1, vote(0, 'notarize', one)) })
     expect(honest.core.signing).toBe('may')
   })
@@ -250,7 +250,7 @@ describe('8c: votes that the journal lacks suspend the node', () => {
   })
 
   test('what it has signed in the view of its tip does not', () => {
-    const journal: JournalEntry[] = [{ type: 'ownProposal', proposal: proposal(one) }, ownVote(1, 'finalize', one)]
+    const journal: WalEntry[] = [{ type: 'ownProposal', proposal: proposal(one) }, ownVote(1, 'finalize', one)]
     const lone = new Lone({ self: 1, restored: { tip: tipOf(one), journal }, mayNotSignYet: true })
     const votes = held(1, vote(1, 'finalize', one))
     lone.feed({ type: 'heldVotes', from: 2, held: votes })
@@ -269,7 +269,7 @@ describe('8c: votes that the journal lacks suspend the node', () => {
 })
 
 describe('8d: rejoining', () => {
-  const suspended: JournalEntry = { type: 'suspended', view: 2 }
+  const suspended: WalEntry = { type: 'suspended', view: 2 }
 
   test('after a finalization beyond the view, in later views only, and written down', () => {
     const lone = new Lone({ validators: 7, restored: { journal: [suspended], rejoin: true } })
@@ -303,7 +303,7 @@ describe('8d: rejoining', () => {
   })
 
   test('the next start signs in those views without another rejoin, though others hold older votes', () => {
-    const journal: JournalEntry[] = [suspended, { type: 'signFrom', view: 4 }]
+    const journal: WalEntry[] = [suspended, { type: 'signFrom', view: 4 }]
     const lone = new Lone({ mayNotSignYet: true, restored: { journal } })
     for (const from of [1, 2]) lone.feed({ type: 'heldVotes', from, held: held(3, vote(0, 'nullify', 3)) })
     expect(lone.core.signing).toBe('may')
@@ -395,8 +395,8 @@ describe('8e: a new link', () => {
   })
 })
 
-describe('a finalized block that the journal lacks', () => {
-  const fetched = (...journal: JournalEntry[]) =>
+describe('a finalized block that the WAL lacks', () => {
+  const fetched = (...journal: WalEntry[]) =>
     only(new Lone({ restored: { journal: [seen('finalize', one), ...journal] } }).log, 'fetchBlock')
 
   test('is left to the catch-up by a node that is behind', () => {
@@ -408,7 +408,7 @@ describe('a finalized block that the journal lacks', () => {
   })
 })
 
-describe('8f: the journal', () => {
+describe('8f: the WAL', () => {
   test('holds no certificate of a view that the same step made final', () => {
     const lone = new Lone()
     lone.propose(one)

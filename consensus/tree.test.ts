@@ -95,7 +95,7 @@ test('a restart does not bring the forgotten views back', () => {
   expect(lone.restarted().core.rounds.size).toBeLessThanOrEqual(voteWindow + 2)
 })
 
-test('once it has stopped, neither its memory nor its journal grows', () => {
+test('once it has stopped, neither its memory nor its WAL grows', () => {
   const lone = new Lone()
   lone.feed({ type: 'split', certificate: certificate('finalize', one) })
   othersGoOn(lone)

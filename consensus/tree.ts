@@ -1,9 +1,9 @@
 // The tree of blocks above the final tip: which are fetched, executed, committed (rule 7) and dropped.
 //
 // A validator that is far behind forgets old views (7c), because each vote takes longer the more views it holds, and it
-// might never catch up. That is safe: it signs only within 128 views of its current one, and its journal keeps its own
-// votes. No block is forgotten by everybody, because at least f+1 honest validators have voted for it. The validator
-// has to fetch the forgotten blocks again, which `mupib bench sync-live` measures.
+// might never catch up. That is safe: it signs only within 128 views of its current one, and its write-ahead log keeps
+// its own votes. No block is forgotten by everybody, because at least f+1 honest validators have voted for it. The
+// validator has to fetch the forgotten blocks again, which `mupib bench sync-live` measures.
 //
 // Limit: The chain of blocks that are not final is kept in memory, and only honest leaders slow its growth (S8). An
 // attacker who controls the links, one validator and one member can add a full block every few views.
@@ -61,7 +61,7 @@ export function needBlock(turn: Turn, digest: Digest): void {
 function comesWithCatchUp(core: Core, digest: Digest): boolean {
   const certificate = core.certified.get(digest)
   if (certificate?.kind !== 'finalize') return false
-  return ![...core.blocks.values()].some(({ journaled, block }) => journaled && block.header.view > certificate.view)
+  return ![...core.blocks.values()].some(({ isInWal, block }) => isInWal && block.header.view > certificate.view)
 }
 
 /** Returns the block and its ancestors above the tip, parents first; `complete` if they reach the tip. */
@@ -268,8 +268,8 @@ export function forgetOldRounds({ core, effects }: Turn): void {
 /** Returns the view of the last block that this node has voted for or begun to execute. */
 function workedView(core: Core): number {
   let view = finalView(core)
-  for (const { block, journaled, execution } of core.blocks.values())
-    if (journaled || execution !== 'none') view = Math.max(view, block.header.view)
+  for (const { block, isInWal, execution } of core.blocks.values())
+    if (isInWal || execution !== 'none') view = Math.max(view, block.header.view)
   return view
 }
 

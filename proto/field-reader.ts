@@ -1,5 +1,6 @@
-// Reads the JSON objects of files and requests. It finds fields by name, fills in defaults, and refuses unknown fields;
-// `JsonField` checks their values. Every error names the field.
+// Reads configs, requests and replies, where a field may be absent or null and then has a default. It finds fields by
+// name, and refuses unknown ones only at `end`. Every error names the field. For a document whose exact form is
+// specified, such as genesis or a proof, use `parseStrictJson`.
 
 import { type ErrorCode, MupibError } from './errors.ts'
 import { shortened } from './formatting.ts'

@@ -36,6 +36,10 @@ export const printableLine = (text: string): string => escaped(text, /[\p{Cc}\p{
 export const shortened = (text: string, charsMax: number): string =>
   text.length > charsMax ? `${[...text.slice(0, charsMax)].join('')}…` : text
 
+/** Writes a count with its noun: `1 payment`, `2 payments`. The count may be formatted already, as in `1,000`. */
+export const counted = (count: number | bigint | string, one: string, many = `${one}s`): string =>
+  `${count} ${`${count}` === '1' ? one : many}`
+
 /** Shortens a digest or a key for tables. The id of a payment or a channel is shown whole, because commands need all of it. */
 export const short = (hex: string): string => (hex.length > 16 ? `${hex.slice(0, 12)}…` : hex)
 

@@ -97,6 +97,15 @@ export const genesisKeys = {
 export type GenesisTiming = Readonly<Record<keyof typeof genesisKeys.timing, number>>
 export type GenesisLimits = Readonly<Record<keyof typeof genesisKeys.limits, number>>
 
+/** For a small network on one machine. */
+export const defaultTiming: GenesisTiming = {
+  timeoutMs: 1_000,
+  idleMs: 10_000,
+  driftMs: 2_000,
+  settlementMs: 86_400_000,
+  paymentMs: 600_000,
+}
+
 /** For a network that nobody has chosen others for. */
 export const defaultLimits: GenesisLimits = {
   proposalRecords: 512,
@@ -327,7 +336,7 @@ function readPem(field: JsonField, fingerprints: Distinct): { fingerprint: Diges
   return { fingerprint, der }
 }
 
-function readTiming(field: JsonField): GenesisTiming {
+export function readTiming(field: JsonField): GenesisTiming {
   const { timeoutMs, idleMs, driftMs, settlementMs, paymentMs } = objectOf(field, genesisKeys.timing)
   return {
     timeoutMs: timeoutMs.integer(1, limits.timingMs),
@@ -338,7 +347,7 @@ function readTiming(field: JsonField): GenesisTiming {
   }
 }
 
-function readLimits(field: JsonField): GenesisLimits {
+export function readLimits(field: JsonField): GenesisLimits {
   const { proposalRecords, clientRecords, clientBytesPerDay } = objectOf(field, genesisKeys.limits)
   const records = proposalRecords.integer(1, limits.proposalRecords)
   return {

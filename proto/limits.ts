@@ -7,7 +7,7 @@ const MiB = 1024 * KiB
 export const limits = {
   /** Validators in a genesis file or a charter. */
   validators: 128,
-  /** Standbys in a charter. */
+  /** Observers in a charter. */
   standbys: 32,
   /** Governors in a genesis file or a charter. */
   governors: 32,
@@ -37,13 +37,13 @@ export const limits = {
   nameBytes: 32,
   /** Bytes of one record, signature included. */
   recordBytes: 1 * MiB,
-  /** Records that share a signature. More would save little and have longer paths. */
+  /** Records that share a signature. */
   sharedSignature: 32,
   /** Tokens in one publication. */
   publicationTokens: 16_384,
   /** Bytes of what a publication says about its orders. */
   sealedOrdersBytes: 256 * KiB,
-  /** Tokens in one token block or return. */
+  /** Tokens in one token block, batch or return. */
   blockTokens: 2_048,
   /** Tokens in one payment that parties take. If one comes on top of a nearly full queue, the block still fits. */
   paymentTokens: 1_024,
@@ -51,6 +51,8 @@ export const limits = {
   blockTransactions: 4_096,
   /** Distinct (publication, holder) groups among a block's tokens. */
   blockGroups: 256,
+  /** Token blocks in one batch. */
+  batchBlocks: 256,
   /** Payments in one channel. Its terms stay on the ledger forever and take 32 bytes for every 1,024 payments. */
   channelPayments: 131_072,
   /** Payments between two anchors of a channel's chain: the most hashes that checking a claim can take. */
@@ -71,7 +73,7 @@ export const limits = {
   replacedKeys: 32,
   /** Bytes of a reason given as text. */
   reasonBytes: 256,
-  /** Records in one ledger block. */
+  /** Records in one ledger block, and also the token blocks in all its batches. */
   proposalRecords: 1_024,
   /** Bytes of all records of one ledger block. */
   proposalBytes: 8 * MiB,

@@ -1,6 +1,7 @@
 // Verdict proofs: what the ledger decided about a record, a transaction or a token, checkable offline from the
 // genesis alone. A proof is the part of a validator's answer (answer.ts) that concerns one of them.
 import {
+  type BlockAnswer,
   type Certifiers,
   fail,
   type ProvedBlock,
@@ -8,7 +9,6 @@ import {
   provedRecord,
   provedTransaction,
   proving,
-  type RecordPath,
   recordOf,
 } from './answer.ts'
 import { bytesOfHex, fromHex, toHex } from './bytes.ts'
@@ -30,7 +30,7 @@ import {
   transactionLeafHash,
 } from './verdict.ts'
 import { epochOfView, firstViewOf } from './views.ts'
-import type { RecordAnswer } from './wire/client-messages.ts'
+import type { RecordAnswer, RecordPath } from './wire/client-messages.ts'
 
 export {
   type BlockAnswer,
@@ -45,6 +45,11 @@ export {
 export const proofFormat = 'mupib-proof/1'
 /** The format of a proof that carries charters. */
 export const charteredProofFormat = 'mupib-proof/2'
+/** The format of a proof about a token block that came in a batch, with or without charters. */
+export const batchedProofFormat = 'mupib-proof/3'
+
+const formatOf = ({ batch, charters }: { readonly batch?: unknown; readonly charters?: unknown }): string =>
+  batch ? batchedProofFormat : charters ? charteredProofFormat : proofFormat
 
 /** A proof. docs/reference/proofs.md specifies its file and its checks, so a change here is a change there. */
 export interface VerdictProof {
@@ -53,6 +58,7 @@ export interface VerdictProof {
   readonly verdictRoot: Digest
   readonly stateRoot: Digest
   readonly historyRoot: Digest
+  readonly batch?: RecordPath
   readonly record: RecordPath
   readonly transaction: { readonly leaf: Uint8Array; readonly path: readonly Digest[] } | undefined
   readonly token: number | undefined
@@ -82,7 +88,7 @@ export function createProof(
   network: Digest | Epochs,
   about: { readonly transaction?: number; readonly token?: number } = {},
 ): VerdictProof {
-  const { header, verdictRoot, stateRoot, historyRoot, finality, transactionLeaves } = answer
+  const { header, verdictRoot, stateRoot, historyRoot, finality, transactionLeaves, batch } = answer
   const { transaction: index, token } = about
   const leaf = index === undefined ? undefined : transactionLeaves[index]
   if (index !== undefined && !leaf) throw new MupibError('not_found', `the record has no transaction ${index}`)
@@ -96,6 +102,7 @@ export function createProof(
     verdictRoot,
     stateRoot,
     historyRoot,
+    ...(batch && { batch }),
     record: recordOf(answer),
     transaction: leaf ? { leaf, path } : undefined,
     token,
@@ -116,7 +123,7 @@ export function verifyProof(proof: VerdictProof, known: Genesis | Epochs): Prove
   const own = epochsOf(known)
   if (proof.network !== own.network) fail('the proof is of another network, or this is another genesis')
   const epochs = proof.charters ? own.extendedBy(proof.charters) : own
-  const record = provedRecord(proof.record, proof.verdictRoot)
+  const record = provedRecord(proof.record, proof.verdictRoot, proof.batch)
   const transaction = proof.transaction && provedByPath(proof.transaction, record)
   const token =
     proof.token === undefined ? undefined : (transaction?.tokens[proof.token] ?? fail('there is no such token'))
@@ -139,38 +146,59 @@ function provedByPath(part: NonNullable<VerdictProof['transaction']>, record: Re
   return transaction
 }
 
+type PathJson = Omit<RecordPath, 'leaf'> & { readonly leaf: string }
+
+const pathToJson = ({ leaf, index, count, path }: RecordPath): PathJson => ({ leaf: toHex(leaf), index, count, path })
+
 /** An answer as a validator shows it over HTTP, with its bytes in hex. */
 export const answerToJson = (answer: RecordAnswer): Record<string, unknown> => ({
   ...answer,
   header: toHex(answer.header),
   recordLeaf: toHex(answer.recordLeaf),
+  ...(answer.batch && { batch: pathToJson(answer.batch) }),
   transactionLeaves: answer.transactionLeaves.map(toHex),
   finality: toHex(answer.finality),
 })
 
 /** Reads what `answerToJson` returned. The answer has to be verified, which checks the form of its other fields too. Throws `bad_proof`. */
 export function answerFromJson(json: unknown): RecordAnswer {
-  const shown = json as Record<'header' | 'recordLeaf' | 'finality', string> & { transactionLeaves: string[] }
+  const shown = json as Record<'header' | 'recordLeaf' | 'finality', string> & {
+    transactionLeaves: string[]
+    batch?: PathJson
+  }
   return proving('answer', () => ({
     ...(json as RecordAnswer),
     header: fromHex(shown.header),
     recordLeaf: fromHex(shown.recordLeaf),
+    ...(shown.batch && { batch: { ...shown.batch, leaf: fromHex(shown.batch.leaf) } }),
     transactionLeaves: shown.transactionLeaves.map(fromHex),
     finality: fromHex(shown.finality),
   }))
 }
 
+/** Reads a block as a validator shows it over HTTP. It has to be verified, as an answer has. Throws `bad_proof`. */
+export function blockFromJson(json: unknown): BlockAnswer {
+  const shown = json as { header: string; finality: string; recordLeaves: string[] }
+  return proving('block', () => ({
+    ...(json as BlockAnswer),
+    header: fromHex(shown.header),
+    finality: fromHex(shown.finality),
+    recordLeaves: shown.recordLeaves.map(fromHex),
+  }))
+}
+
 /** The text of a proof file. */
 export function proofToJson(proof: VerdictProof): string {
-  const { record, transaction, token, charters } = proof
+  const { batch, record, transaction, token, charters } = proof
   const file = {
-    format: charters ? charteredProofFormat : proofFormat,
+    format: formatOf(proof),
     network: proof.network,
     header: toHex(proof.header),
     verdictRoot: proof.verdictRoot,
     stateRoot: proof.stateRoot,
     historyRoot: proof.historyRoot,
-    record: { leaf: toHex(record.leaf), index: record.index, count: record.count, path: record.path },
+    ...(batch && { batch: pathToJson(batch) }),
+    record: pathToJson(record),
     ...(transaction ? { transaction: { leaf: toHex(transaction.leaf), path: transaction.path } } : {}),
     ...(token === undefined ? {} : { token }),
     finality: toHex(proof.finality),
@@ -183,10 +211,9 @@ export function proofToJson(proof: VerdictProof): string {
 export function parseProof(json: string): VerdictProof {
   const file = parseStrictJson(json, limits.proofBytes, 'bad_proof').object(
     ['format', 'network', 'header', 'verdictRoot', 'stateRoot', 'historyRoot', 'record', 'finality'],
-    ['transaction', 'token', 'charters'],
+    ['batch', 'transaction', 'token', 'charters'],
   )
-  file.format.oneOf([file.charters ? charteredProofFormat : proofFormat])
-  const record = file.record.object(['leaf', 'index', 'count', 'path'])
+  file.format.oneOf([formatOf(file)])
   const transaction = file.transaction?.object(['leaf', 'path'])
   if (file.token && !transaction) file.token.refuse('absent, or beside a transaction')
   return {
@@ -195,16 +222,22 @@ export function parseProof(json: string): VerdictProof {
     verdictRoot: file.verdictRoot.digest(),
     stateRoot: file.stateRoot.digest(),
     historyRoot: file.historyRoot.digest(),
-    record: {
-      leaf: record.leaf.hex(limits.proofBytes),
-      index: record.index.integer(0, limits.proposalRecords - 1),
-      count: record.count.integer(1, limits.proposalRecords),
-      path: readPath(record.path),
-    },
+    ...(file.batch && { batch: readRecordPath(file.batch) }),
+    record: readRecordPath(file.record),
     transaction: transaction && { leaf: transaction.leaf.hex(limits.proofBytes), path: readPath(transaction.path) },
     token: file.token?.integer(0, limits.blockTokens - 1),
     finality: file.finality.hex(limits.proofBytes),
     ...(file.charters ? { charters: readCharters(file.charters) } : {}),
+  }
+}
+
+function readRecordPath(field: JsonField): RecordPath {
+  const { leaf, index, count, path } = field.object(['leaf', 'index', 'count', 'path'])
+  return {
+    leaf: leaf.hex(limits.proofBytes),
+    index: index.integer(0, limits.proposalRecords - 1),
+    count: count.integer(1, limits.proposalRecords),
+    path: readPath(path),
   }
 }
 

@@ -3,8 +3,9 @@ import { describe, expect, it } from 'vitest'
 import { concatBytes } from './bytes.ts'
 import { verify } from './crypto/keys.ts'
 import { limits } from './limits.ts'
-import { countedBytes, decodeRecord, digestOfRecordBytes, shareSignature, signRecord, verifyRecord } from './records.ts'
+import { countedBytes, decodeRecord, digestOfRecordBytes, signRecord, verifyRecord } from './records.ts'
 import { decoded, digestOfName, keyOf } from './testing/fixtures.ts'
+import { shareSignature } from './testing/shared-signature.ts'
 
 const key = keyOf('signer')
 

@@ -5,15 +5,11 @@
 //   alone    signature (64)
 //   shared   signature (64) ‖ path to the root (32 each) ‖ place (1) ‖ 128 + number of records (1)
 //
-// Checking the auditor's signature is otherwise the most expensive step of a token block, and a busy auditor has many
-// blocks ready at once. Records share a signature if a client submits them in one turn of its event loop, so none waits
-// for others. A record that shares with 31 others is 162 bytes longer, and the auditor still signs each record when it
-// stores it. One large record for many users would save another tenth of a validator's time, but every rule about
-// numbers, refusals and proofs would then have to hold for parts of records.
-import { bytesOfHex, concatBytes } from './bytes.ts'
+// Clients sign each record alone, or token blocks as a batch. Stored chains hold shared signatures, so validators accept them.
+import { bytesOfHex } from './bytes.ts'
 import type { Digest } from './crypto/hash.ts'
-import { type SignatureCheck, type SigningKey, sign, signatureBytes, verify } from './crypto/keys.ts'
-import { leafHash, merkleLevels, pathInLevels, rootFromPath } from './crypto/merkle.ts'
+import { type SignatureCheck, signatureBytes, verify } from './crypto/keys.ts'
+import { leafHash, rootFromPath } from './crypto/merkle.ts'
 import { limits } from './limits.ts'
 
 // The last byte of an Ed25519 signature is at most 16, the top of a number below 2^253.
@@ -29,16 +25,6 @@ export function signatureLength(record: Uint8Array): number | undefined {
   let length = signatureBytes + 2
   for (let at = place, width = count; width > 1; at >>= 1, width = (width + 1) >> 1) if ((at ^ 1) < width) length += 32
   return length <= record.length ? length : undefined
-}
-
-/** Signs records by their digests, 2 to `limits.sharedSignature` of them at once. Returns the signature of each. */
-export function signTogether(digests: readonly Digest[], key: SigningKey): Uint8Array[] {
-  const levels = merkleLevels(digests.map(digest => leafHash(bytesOfHex(digest))))
-  const signature = sign('recordsSignature', levels.at(-1)![0]!, key)
-  const { length } = digests
-  return digests.map((_, place) =>
-    concatBytes(signature, ...pathInLevels(levels, place), Uint8Array.of(place, sharedMark + length)),
-  )
 }
 
 /**

@@ -120,7 +120,7 @@ describe('limits', () => {
       code(signRecord(record, key).bytes).toEqual({ code: 'malformed' })
   })
   it('refuses what no record may say', async () => {
-    code(signed(heading(9))).toEqual({ code: 'unknown_kind' })
+    code(signed(heading(10))).toEqual({ code: 'unknown_kind' })
     const record = (await fc.sample(arbitraryRecords.revocation, { numRuns: 1, seed: 1 }))[0]! as LedgerRecord & {
       kind: 'revocation'
     }

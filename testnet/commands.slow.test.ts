@@ -7,7 +7,7 @@ import * as net from 'node:net'
 import * as os from 'node:os'
 import * as path from 'node:path'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
-import { readRunFile } from '../node/common/runtime/run-file.ts'
+import { readRunFile } from '../node/platform/runtime/run-file.ts'
 import { eventually } from '../node/testing/waiting.ts'
 import { type ReplaySummary, summaryText } from './load/replay/summary.ts'
 import { dayModel, generateTrace } from './load/trace/model.ts'
@@ -78,6 +78,16 @@ test('a bad trace is told with its line before anything starts', async () => {
     code: 'bad_input',
     message: expect.stringMatching(/bad\.csv: line 2: "free"/),
   })
+})
+
+test('nobody can cheat in the folder of a deployment', async () => {
+  const dir = path.join(home, 'deployment')
+  await succeed('testnet', 'generate', '--hosts', '127.0.0.1', '--fee', '1%', '--no-encrypt', '--out', dir)
+  const files = (): string[] => fs.readdirSync(dir, { recursive: true, encoding: 'utf8' })
+  const before = files()
+  const { exitCode, errors } = await mupib('--dir', dir, 'testnet', 'cheat', 'forged', '--user', 'alice')
+  expect([exitCode, errorOf(errors).message]).toEqual([2, expect.stringContaining('no local test network')])
+  expect(files()).toEqual(before)
 })
 
 test('commands on a network that is not there say so', async () => {

@@ -2,19 +2,28 @@
 import * as path from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { Option } from 'commander'
+import type { OwnSettings } from '../cli/own-code/load.ts'
+import { quoted } from '../cli/terminal/advice.ts'
+import { timeIn } from '../cli/terminal/durations.ts'
 import { type Output, pairs, table } from '../cli/terminal/output.ts'
+import { outputFile, writeOutput } from '../cli/terminal/output-paths.ts'
 import { type Command, wholeNumber } from '../cli/terminal/program.ts'
-import { aborted, interruptible } from '../node/common/runtime/interrupt.ts'
-import { readRunFile } from '../node/common/runtime/run-file.ts'
+import { aborted, interruptible } from '../node/platform/runtime/interrupt.ts'
+import { sum } from '../node/platform/runtime/lists.ts'
+import { readRunFile } from '../node/platform/runtime/run-file.ts'
 import { parseIban } from '../proto/joining/iban.ts'
 import { parseCurrency } from '../proto/money.ts'
 import { trustModels } from '../proto/records.ts'
-import { addReportCommand } from './experiments/report/commands.ts'
+import { addCheatCommand } from './cheat-command.ts'
 import { addFaultCommands } from './faults-commands.ts'
-import { addPrograms } from './hidden-commands.ts'
+import { dishonestVendors } from './load/dishonest/index.ts'
+import type { ByzantineOptions } from './load/dishonest/run-validator.ts'
+import type { DishonestVendorOptions } from './load/dishonest/run-vendor.ts'
 import { addTraceCommand } from './load/trace/commands.ts'
 import { byHand } from './network/by-hand/faults.ts'
 import { stopNetwork } from './network/control.ts'
+import { parseBandwidth, parseRegions } from './network/fault-proxy/geography.ts'
+import { shippedRegions } from './network/fault-proxy/round-trips.ts'
 import {
   type Actor,
   actorNamed,
@@ -26,11 +35,8 @@ import {
 import { addGenerate } from './network/generate-command.ts'
 import type { NetworkReport, RunningNetwork, UpOptions } from './network/network.ts'
 import { listProcesses, processesOf } from './network/process-table.ts'
-import { parseBandwidth, parseRegions } from './network/relay/geography.ts'
-import { shippedRegions } from './network/relay/round-trips.ts'
-import { endText } from './network/start-process.ts'
+import { endText, type Launch } from './network/start-process.ts'
 import { currentLeader } from './network/status.ts'
-import { addValidatorCommands } from './network/validator-commands.ts'
 import { addReplayCommands } from './replay-commands.ts'
 import { addStatusCommands } from './status-commands.ts'
 
@@ -190,7 +196,7 @@ async function runningState({ kind, runFile }: Actor): Promise<string> {
 }
 
 function addFaults(testnet: Command): void {
-  const faults: readonly (readonly [string, string, string, (actor: Actor) => unknown])[] = [
+  const faults: readonly (readonly [string, string, string, (actor: Actor, launch: Launch) => unknown])[] = [
     ['kill', 'end a process at once (kill -9)', 'dead', byHand.kill],
     ['pause', 'stop a process where it stands', 'paused', byHand.pause],
     ['resume', 'let a paused process go on', 'running', byHand.resume],
@@ -204,7 +210,7 @@ function addFaults(testnet: Command): void {
       .does(async (output, actorName: string) => {
         const network = networkOf(output)
         const actor = actorNamed(network, actorName === 'leader' ? await currentLeader(network) : actorName)
-        await act(actor)
+        await act(actor, { progress: line => output.progress(line) })
         const found = state === 'running' ? await runningState(actor) : state
         output.result({ name: actor.name, state: found }, result => `${result.name} is ${result.state}`)
       })
@@ -219,9 +225,132 @@ export function addTestnetCommands(program: Command): void {
   addValidatorCommands(testnet)
   addFaults(testnet)
   addFaultCommands(testnet)
+  addCheatCommand(testnet)
   addPrograms(testnet)
   addReportCommand(testnet)
   addGenerate(testnet)
   addTraceCommand(testnet)
   addReplayCommands(testnet)
+}
+
+/** Adds `report`, which draws a page of what a network has done so far. */
+function addReportCommand(testnet: Command): void {
+  testnet
+    .command('report')
+    .description('a page of what the network has done so far, from its logs and from the validators that run')
+    .option('--out <file>', 'where the page goes (default: report.html in its directory)', outputFile)
+    .examples('mupib testnet report --out ./network.html')
+    .does(async (output, options: { out?: string }) => {
+      const network = openNetwork(output.dir)
+      // Imported late: the chart library is slow to load, and no other command needs it.
+      const [{ runningNetwork }, { buildReport }, { reportPage }] = await Promise.all([
+        import('./experiments/report/running.ts'),
+        import('./experiments/report/build.ts'),
+        import('./experiments/report/page.ts'),
+      ])
+      const { manifest, run } = await runningNetwork(network)
+      const report = buildReport(manifest, run, `mupib testnet report --dir ${quoted(network.dir)}`, { isByHand: true })
+      const page = path.resolve(options.out ?? path.join(network.dir, 'report.html'))
+      writeOutput(page, reportPage(report))
+      const { outcome, reasons, series, verdicts } = report
+      const tokens = sum(Object.values(verdicts))
+      const blocks = sum(series.blocks)
+      output.result({ page, outcome, reasons, blocks, tokens }, result =>
+        pairs([
+          ['page', result.page],
+          ['outcome', result.outcome],
+          ...result.reasons.map(reason => ['', reason] as const),
+          ['blocks', result.blocks],
+          ['tokens decided', result.tokens],
+        ]),
+      )
+    })
+}
+
+interface ChangeOptions {
+  /** Seconds. */
+  readonly timeout: number
+  readonly standby?: boolean
+}
+
+type Change = 'addValidator' | 'removeValidator' | 'rekeyValidator'
+
+async function run(change: Change, output: Output, name: string, options: ChangeOptions): Promise<void> {
+  const { epochText, shownEpoch } = await import('../cli/charter/show.ts')
+  const changes = await import('./network/validators.ts')
+  await interruptible(async signal => {
+    const progress = (line: string): void => output.progress(line)
+    const epoch = await changes[change](output.dir, name, {
+      ...options,
+      limitMs: options.timeout * 1_000,
+      progress,
+      signal,
+    })
+    output.result(shownEpoch(epoch), epochText)
+  })
+}
+
+/** Adds `add-validator`, `remove-validator` and `rekey-validator` to `testnet`. Each does the whole ceremony. */
+function addValidatorCommands(testnet: Command): void {
+  const add = (name: string, change: Change, description: string): Command =>
+    testnet
+      .command(`${name} <name>`)
+      .description(description)
+      .option('--timeout <seconds>', 'how long each step may take', timeIn('s', 1, 86_400), 120)
+      .does((output, node: string, options: ChangeOptions) => run(change, output, node, options))
+  add('add-validator', 'addValidator', 'start a new node as a standby, and make it a validator once it has caught up')
+    .option('--standby', 'leave it a standby; the same command without this option promotes it')
+    .examples('mupib testnet add-validator v5', 'mupib testnet add-validator archive --standby')
+  add('remove-validator', 'removeValidator', 'retire a validator or a standby by a charter, and stop it').examples(
+    'mupib testnet remove-validator v1',
+  )
+  add('rekey-validator', 'rekeyValidator', 'give a validator a new key by a charter, and destroy the old one').examples(
+    'mupib testnet rekey-validator v2',
+  )
+}
+
+/** Adds the hidden commands that a local network runs besides its parties: the fault proxy, adversaries and channel clients. */
+function addPrograms(testnet: Command): void {
+  testnet
+    .command('relay', { hidden: true })
+    .description('run the relay whose folder --dir names')
+    .examples('mupib testnet relay --dir .mupib/relay')
+    .does(async output => {
+      const { serveFaultProxy } = await import('./network/fault-proxy/serve.ts')
+      await serveFaultProxy(output.dir, line => output.progress(line))
+    })
+  testnet
+    .command('byzantine', { hidden: true })
+    .description('run a validator that misbehaves on purpose, or that follows a variant of the rules')
+    .requiredOption('--config <file>', "the validator's config.json")
+    .option('--adversary <name>', 'what it does: a name, or a file with built code')
+    .option('--options <json>', 'what is set of one in a file', text => JSON.parse(text) as OwnSettings, {})
+    .option('--variant <json>', 'a file with built code, and its settings', text => JSON.parse(text) as unknown)
+    .option('--later', 'behave well until told to begin')
+    .requiredOption('--seed <n>', 'what it draws its chance from', wholeNumber(0))
+    .option('--accomplices <names>', 'other validators that misbehave', text => text.split(','), [])
+    .examples('mupib testnet byzantine --config .mupib/validators/v4/config.json --adversary forger --seed 1')
+    .does(async (output, { config, ...options }: ByzantineOptions & { config: string }) => {
+      const { runByzantine } = await import('./load/dishonest/run-validator.ts')
+      await runByzantine(config, options, line => output.progress(line))
+    })
+  testnet
+    .command('dishonest-vendor', { hidden: true })
+    .description('run a till that cheats in its channels')
+    .addOption(
+      new Option('--behaviour <name>', 'what it does').choices(Object.keys(dishonestVendors)).makeOptionMandatory(),
+    )
+    .examples('mupib testnet dishonest-vendor --behaviour steals-word --dir .mupib/vendors/till')
+    .does(async (output, { behaviour }: DishonestVendorOptions) => {
+      const { runDishonestVendor } = await import('./load/dishonest/run-vendor.ts')
+      await runDishonestVendor(output, behaviour)
+    })
+  testnet
+    .command('channel-client', { hidden: true })
+    .description("run a user's channels, as an experiment wants them")
+    .examples('mupib testnet channel-client --dir .mupib/users/client-1')
+    .does(async output => {
+      const { runChannelClient } = await import('./experiments/load/channels/client-process.ts')
+      await runChannelClient(output.dir)
+    })
 }

@@ -3,12 +3,13 @@ import { InvalidArgumentError } from 'commander'
 import { signedMs, timeIn } from '../cli/terminal/durations.ts'
 import { pairs } from '../cli/terminal/output.ts'
 import type { Command } from '../cli/terminal/program.ts'
-import { groupBy } from '../node/common/runtime/lists.ts'
+import { groupBy } from '../node/platform/runtime/lists.ts'
 import { MupibError } from '../proto/errors.ts'
 import { byHand } from './network/by-hand/faults.ts'
+import type { FaultProxyClient } from './network/fault-proxy/client.ts'
+import { directionsOf, partitionRules, ruleAll } from './network/fault-proxy/rules.ts'
+import { hasLink } from './network/fault-proxy/topology.ts'
 import { actorNamed, type NetworkFiles, openNetwork } from './network/folders.ts'
-import type { RelayClient } from './network/relay/client.ts'
-import { directionsBetween, directionsOf, partitionRules } from './network/relay/rules.ts'
 
 const hourMs = 3_600_000
 
@@ -18,9 +19,9 @@ const listed = (text: string): string[] =>
     .map(name => name.trim())
     .filter(name => name !== '')
 
-/** The relay's client is imported late: it is slow to load, and `testnet status` would otherwise load it too. */
-const relayOf = async (network: NetworkFiles): Promise<RelayClient> =>
-  (await import('./network/relay/client.ts')).RelayClient.byHand(network)
+/** The fault proxy's client is imported late: it is slow to load, and `testnet status` would otherwise load it too. */
+const faultProxyOf = async (network: NetworkFiles): Promise<FaultProxyClient> =>
+  (await import('./network/fault-proxy/client.ts')).FaultProxyClient.byHand(network)
 
 /** A pair of validators, as `A,B`. */
 function parseLink(text: string): readonly [string, string] {
@@ -40,6 +41,19 @@ function parseGroups(text: string): string[][] {
 
 const groupsText = (groups: readonly (readonly string[])[]): string => groups.map(group => group.join(',')).join(' / ')
 
+function addCut(testnet: Command): void {
+  testnet
+    .command('cut')
+    .argument('<link>', 'two validators, such as v1,v2', parseLink)
+    .description('cut the link between two validators, until heal; they then talk through the others')
+    .examples('mupib testnet cut v1,v2')
+    .does(async (output, link: readonly [string, string]) => {
+      const proxy = await faultProxyOf(openNetwork(output.dir))
+      await proxy.change({ begins: ruleAll(directionsOf(link), { cut: true }) })
+      output.result({ link }, () => `${link.join(' – ')} is cut; "mupib testnet heal ${link.join()}" mends it`)
+    })
+}
+
 function addPartitionAndHeal(testnet: Command): void {
   testnet
     .command('partition <groups>')
@@ -50,12 +64,12 @@ function addPartitionAndHeal(testnet: Command): void {
       const { validators } = network.names
       const named = parseGroups(text)
       const cuts = partitionRules(validators, named)
-      const relay = await relayOf(network)
+      const proxy = await faultProxyOf(network)
       if (cuts.length === 0)
         throw new MupibError('usage', 'one group with all validators cuts no link', {
           hint: 'name two groups, such as v1,v2/v3,v4; "mupib testnet heal" mends links',
         })
-      const links = await relay.change(cuts, rules => ({ ...rules, cut: true }))
+      const links = await proxy.change({ begins: cuts })
       // Earlier cuts hold too, so the groups may be smaller than those that were named.
       const cutFrom = (name: string): string =>
         links
@@ -67,14 +81,18 @@ function addPartitionAndHeal(testnet: Command): void {
     })
   testnet
     .command('heal')
-    .description('mend all links: no cuts, no delays')
-    .examples('mupib testnet heal')
-    .does(async output => {
-      const relay = await relayOf(openNetwork(output.dir))
-      const before = await relay.links()
-      await relay.heal()
+    .argument('[link]', 'only the link between two validators, such as v1,v2', parseLink)
+    .description('mend all links, or one: no cuts, no delays')
+    .examples('mupib testnet heal', 'mupib testnet heal v1,v2')
+    .does(async (output, link: readonly [string, string] | undefined) => {
+      const proxy = await faultProxyOf(openNetwork(output.dir))
+      const before = (await proxy.links()).filter(({ from, to }) => !link || hasLink([link], from, to))
+      await (link ? proxy.change({ ends: directionsOf(link) }) : proxy.heal())
       const mended = before.filter(({ rules }) => Object.keys(rules).length > 0).length
-      output.result({ mended }, result => (result.mended === 0 ? 'no link was broken' : 'all links are whole again'))
+      const [whole, unbroken] = link
+        ? [`${link.join(' – ')} is whole again`, `${link.join(' – ')} was not broken`]
+        : ['all links are whole again', 'no link was broken']
+      output.result({ mended }, () => (mended === 0 ? unbroken : whole))
     })
 }
 
@@ -95,12 +113,11 @@ function addDelay(testnet: Command): void {
       if (options.jitter > delayMs)
         throw new MupibError('usage', `a jitter of ${options.jitter} ms is more than the delay of ${delayMs} ms`)
       const network = openNetwork(output.dir)
-      const relay = await relayOf(network)
+      const proxy = await faultProxyOf(network)
       const { link } = options
-      const directions = link ? directionsBetween([link[0]], [link[1]]) : directionsOf(network.names.validators)
-      await relay.change(directions, ({ delayMs: _delay, jitterMs: _jitter, ...others }) =>
-        delayMs === 0 ? others : { ...others, delayMs, jitterMs: options.jitter },
-      )
+      const directions = directionsOf(link ?? network.names.validators)
+      const begins = delayMs === 0 ? [] : ruleAll(directions, { delayMs, jitterMs: options.jitter })
+      await proxy.change({ ends: directions, keepsCuts: true, begins })
       const result = { delayMs, jitterMs: options.jitter, links: link ? [link] : 'all' }
       output.result(result, () =>
         pairs([
@@ -137,6 +154,7 @@ function addClock(testnet: Command): void {
 
 /** Adds the commands that break a running network's links, mend them, and set its clocks wrong. */
 export function addFaultCommands(testnet: Command): void {
+  addCut(testnet)
   addPartitionAndHeal(testnet)
   addDelay(testnet)
   addClock(testnet)

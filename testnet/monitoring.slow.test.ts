@@ -5,7 +5,7 @@ import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { mupib } from '../cli/testing/programs.ts'
-import { getText } from '../node/common/http/exchange.ts'
+import { getText } from '../node/platform/http/exchange.ts'
 import { eventually } from '../node/testing/waiting.ts'
 import { killUnder, restartActor, stopActor } from './network/control.ts'
 import { editConfig } from './network/folders.ts'
@@ -139,7 +139,7 @@ describe.skipIf(!hasPrometheus || !postgresPrograms())('Prometheus beside a netw
 
   test('the alerts use only metrics that exist, and notice a missing standby and a stopped till', async () => {
     const known = await ask('label/__name__/values')
-    // This network has no TLS; node/common/http/tls.test.ts checks that metric.
+    // This network has no TLS; node/platform/http/tls.test.ts checks that metric.
     for (const [name] of read('alerts.yml').matchAll(/\bmupib_(?!tls_)\w+/g)) expect(known).toContain(name)
     const [till] = network.files.vendors
     await stopActor(till)

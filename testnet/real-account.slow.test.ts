@@ -7,7 +7,7 @@ import { bankIban, camtOf, senderIban } from '../cli/bank/wires/testing/statemen
 import { run } from '../cli/testing/in-process.ts'
 import { mupib } from '../cli/testing/programs.ts'
 import { openBankHome } from '../node/bank/home.ts'
-import { runningService } from '../node/common/party/party-home.ts'
+import { runningService } from '../node/party/party-home.ts'
 import { eventually } from '../node/testing/waiting.ts'
 import { paymentReference } from '../proto/joining/payment-reference.ts'
 import { PostgresServer, postgresPrograms } from './postgres/server.ts'

@@ -5,7 +5,7 @@ import { InvalidArgumentError, Option } from 'commander'
 import type { Output } from '../cli/terminal/output.ts'
 import { outputFolder } from '../cli/terminal/output-paths.ts'
 import type { Command } from '../cli/terminal/program.ts'
-import { interruptible } from '../node/common/runtime/interrupt.ts'
+import { interruptible } from '../node/platform/runtime/interrupt.ts'
 
 /** The trace that ships: a day of 20 users at 5 vendors. */
 const shippedTrace: string = fileURLToPath(new URL('./load/traces/day.csv', import.meta.url))
@@ -30,6 +30,7 @@ interface RunOptions {
   readonly prices: 'minor' | 'major'
   readonly proofs?: string
   readonly outcomes?: string
+  readonly passphraseFile?: string
 }
 
 /** Adds `run` and `demo` to `testnet`. */
@@ -49,15 +50,16 @@ export function addReplayCommands(testnet: Command): void {
       outputFolder,
     )
     .option('--outcomes <file>', 'write what became of each purchase, with γ and W after it, into this CSV file')
+    .option('--passphrase-file <file>', "on a deployment: the passphrase of the authority's key (default: ask for it)")
     .addHelpText(
       'after',
-      '\nUses the running network of --dir, or one that is started for it and stopped again.\n\nExamples:\n  mupib testnet run my.csv --proofs ./proofs\n  mupib testnet run sales.csv --prices major',
+      '\nUses the running network of --dir, or one that is started for it and stopped again.\nOn a network from "testnet generate", it first asks whether to create users and money there.\n\nExamples:\n  mupib testnet run my.csv --proofs ./proofs\n  mupib testnet run sales.csv --prices major\n  mupib testnet run my.csv --dir ./net --yes --passphrase-file secret.txt',
     )
     .does(async (output, trace: string, options: RunOptions) => {
-      const { proofs, speed, outcomes, prices } = options
+      const { proofs, outcomes, ...same } = options
       const { checkOutputs } = await import('./load/replay/outputs.ts')
       checkOutputs(trace, output.dir, options)
-      const chosen = { speed, prices, proofsDir: proofs, outcomesFile: outcomes, dir: output.dir }
+      const chosen = { ...same, proofsDir: proofs, outcomesFile: outcomes, dir: output.dir }
       const { replayFile } = await import('./run-replay.ts')
       await interruptible(signal => replayFile(trace, chosen, output, signal))
     })

@@ -1,5 +1,6 @@
 // `startTestnet` of the library: a local network with funded users and vendors, for an application's own tests.
 import * as path from 'node:path'
+import { MupibError } from '../proto/errors.ts'
 
 /**
  * Options of `startTestnet`.
@@ -33,10 +34,18 @@ export interface Testnet {
   /** What commands take as `--dir`. */
   readonly dir: string
   readonly genesisFile: string
+  /** The URLs of the validators, from `v1` on. Each keeps its URL across a restart. */
+  readonly validators: readonly string[]
+  /** The URL of each process by its name: `v1`, `v2`, …, `bank` and `auditor`. */
+  readonly addresses: Readonly<Record<string, string>>
   /** Returns the folder to give to `openWallet`. */
   userDir(name: string): string
   /** Returns the folder to give to `openTill`. */
   vendorDir(name: string): string
+  /** Ends a process as `kill -9` does. Rejects with `not_found`, or with `stopped` if it does not run. */
+  kill(name: string): Promise<void>
+  /** Stops a process if it runs, and starts it again. Resolves when it is ready. */
+  restart(name: string): Promise<void>
   /** Ends all processes of the network. They also end with this process, whatever ends it. */
   stop(): Promise<void>
 }
@@ -49,12 +58,22 @@ export interface Testnet {
  * await net.stop()
  */
 export async function startTestnet(options: TestnetOptions = {}): Promise<Testnet> {
-  const [{ upNetwork }, { openMarket, openUser }, { openScratch }, { createVendor }, { abandon }] = await Promise.all([
+  const [
+    { upNetwork },
+    { openNetworkClient, openUser },
+    { openScratch },
+    { createVendor },
+    { abandon },
+    { byHand },
+    { actorNamed },
+  ] = await Promise.all([
     import('./network/network.ts'),
-    import('./load/market.ts'),
+    import('./load/network-client.ts'),
     import('./network/scratch.ts'),
     import('../cli/till/create.ts'),
-    import('../node/common/runtime/shut-down.ts'),
+    import('../node/platform/runtime/shut-down.ts'),
+    import('./network/by-hand/faults.ts'),
+    import('./network/folders.ts'),
   ])
   const { users = [], vendors = [], balance = 100_000, dir: given, ...chosen } = options
   const scratch = given === undefined ? await openScratch('testnet') : undefined
@@ -68,14 +87,22 @@ export async function startTestnet(options: TestnetOptions = {}): Promise<Testne
     return stopped
   }
   try {
-    for (const name of users) await openUser(openMarket(network.files), name, BigInt(balance))
+    for (const name of users) await openUser(openNetworkClient(network.files), name, BigInt(balance))
     for (const name of vendors) await createVendor({ dir, json: true, advise: text => text, progress() {} }, name)
   } catch (error) {
     return abandon(error, { close: stop })
   }
+  const actor = (name: string) => {
+    if (stopped) throw new MupibError('stopped', 'the network was stopped')
+    return actorNamed(network.files, name)
+  }
   return {
     dir,
     genesisFile: network.files.genesisFile,
+    validators: network.report.validators.map(({ http }) => http),
+    addresses: Object.fromEntries([...network.processes].map(([name, { run }]) => [name, run.http])),
+    kill: async name => byHand.kill(actor(name)),
+    restart: async name => byHand.restart(actor(name)),
     userDir: name => path.join(dir, 'users', name),
     vendorDir: name => path.join(dir, 'vendors', name),
     stop,

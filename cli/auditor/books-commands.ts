@@ -3,7 +3,7 @@
 import type { AuditorOperations } from '../../node/auditor/operations.ts'
 import type { Ruling } from '../../node/auditor/recovery/frozen-transfers.ts'
 import { MupibError } from '../../proto/errors.ts'
-import type { Json } from '../../proto/formatting.ts'
+import { counted, type Json } from '../../proto/formatting.ts'
 import { type Money, moneyIn } from '../bank/money.ts'
 import { type JournalOptions, withJournal } from '../bank/period-options.ts'
 import { type Output, pairs, table } from '../terminal/output.ts'
@@ -73,9 +73,9 @@ function booksText(books: Json, money: Money): string {
     ['gross loss', money(decided.grossLoss)],
     [
       'delivered, not decided',
-      `${money(undecided.worth)} in ${undecided.payments} payments, of which ${money(undecided.paid)} is paid`,
+      `${money(undecided.worth)} in ${counted(String(undecided.payments), 'payment')}, of which ${money(undecided.paid)} is paid`,
     ],
-    ['lost under revoked keys', `${money(stray.paid)} in ${stray.transfers} transfers`],
+    ['lost under revoked keys', `${money(stray.paid)} in ${counted(String(stray.transfers), 'transfer')}`],
     ['profit', money(books.profit)],
     ['open transfers', open.transfers.length],
     ['open redemptions', open.redemptions.length],
@@ -112,7 +112,7 @@ function reconciledText(
   )
   const faults = checks.flatMap(check => check.faults.map(fault => `${check.check}: ${fault}`))
   const { undecided, transfers, redemptions, sales, tills } = inFlight
-  const flight = `in flight: ${undecided.count} undecided payments of ${money(undecided.amount)}, ${transfers.count} transfers of ${money(transfers.amount)}, ${redemptions.count} redemptions of ${money(redemptions.amount)}, ${sales} sales at the ${tills.length} tills that are here`
+  const flight = `in flight: ${counted(undecided.count, 'undecided payment')} of ${money(undecided.amount)}, ${counted(transfers.count, 'transfer')} of ${money(transfers.amount)}, ${counted(redemptions.count, 'redemption')} of ${money(redemptions.amount)}, ${counted(sales, 'sale')} at the ${counted(tills.length, 'till')} here`
   const ended = endedBanks.map(bank => `not compared: ${bank}, which was removed and has left no last statement`)
   return [rows, ...faults, ...ended, flight].join('\n')
 }

@@ -1,15 +1,15 @@
 // The commands `auditor …`. They call the running service, or do the work here if none is running.
-import { exitCodes } from '../../node/common/runtime/errors.ts'
-import { type Json, short } from '../../proto/formatting.ts'
+import { exitCodes } from '../../node/platform/runtime/errors.ts'
+import { counted, type Json, short } from '../../proto/formatting.ts'
 import { budgetText } from '../terminal/budget-text.ts'
+import { explainingWait, viaOption } from '../terminal/ledger-wait.ts'
 import { linksText } from '../terminal/links-text.ts'
-import { type Output, pairs, table } from '../terminal/output.ts'
+import { type Output, pairs, table, tally } from '../terminal/output.ts'
 import type { Command } from '../terminal/program.ts'
 import { addBooks, addFrozen, addWindUp } from './books-commands.ts'
 import { digestOf, withAuditor } from './lazy.ts'
-import { addPardon } from './pardon-command.ts'
 import { addPayments } from './payments-command.ts'
-import { addRisk, addTrust, userColumn } from './trust-commands.ts'
+import { addPardon, addRisk, addTrust, userColumn } from './trust-commands.ts'
 
 /** Adds `auditor` with its subcommands. */
 export function addAuditorCommands(program: Command): void {
@@ -49,24 +49,45 @@ export function addAuditorCommands(program: Command): void {
   addPayload(auditor)
 }
 
+const submitFormat = `
+The file is JSON: {"payments": [PAYMENT, …]}, or one PAYMENT alone. A PAYMENT is what "auditor payload" prints:
+  certificate, vendorCertificate  of the user and of the vendor, DER in base64
+  holder                          the user's public key in hex
+  groups                          [{bank, publication, value, issuedAt, payBy, expiry, holder}]
+  payment                         {auditor, time, signature, tokens: [{group, index, signature}]}, signed by the user
+  information                     {vendor, item, price, nonce, deadline}
+  presentation                    {content, signature}, signed by the vendor
+
+A new payment is declined after its deadline. A known one gets its first answer again, and is paid only once.
+"approved" means that the vendor is paid, perhaps on credit. The ledger's verdict on a token is 11 (valid),
+01 (altered), 10 (duplicate) or 00 (never published). A payment that is declined at once has none.`
+
 function addSubmit(auditor: Command): void {
   auditor
     .command('submit <file>')
     .description(
       'take a file of payments that vendors have presented, send what is queued of their holders, and wait for the verdicts',
     )
-    .examples('mupib auditor submit block.json')
-    .does(async (output, file: string) => {
+    .option(...viaOption)
+    .addHelpText('after', submitFormat)
+    .examples(
+      'mupib testnet cheat double-spend --user alice --out payments.json && mupib auditor submit payments.json',
+      'mupib auditor payload 5d1e…(64 hex characters) > payment.json && mupib auditor submit payment.json',
+      'mupib auditor submit payments.json --via v2',
+    )
+    .does(async (output, file: string, { via }: { via?: string }) => {
       const { readBlockFile, submitAll } = await import('../../node/auditor/operations.ts')
       const payments = readBlockFile(file)
       await withAuditor(output, async operations => {
-        output.result(await submitAll(operations, payments), answers =>
-          table(answers, [
-            { head: 'payment', cell: row => row.digest },
-            { head: 'answer', cell: row => row.answer },
-            { head: 'reason', cell: row => row.reason ?? '' },
-            { head: 'block', cell: row => row.block ?? '', right: true },
-          ]),
+        output.result(
+          await explainingWait(output, operations, () => submitAll(operations, file, payments, via)),
+          answers =>
+            table(answers, [
+              { head: 'payment', cell: row => row.digest },
+              { head: 'answer', cell: row => (row.reason ? `${row.answer} (${row.reason})` : row.answer) },
+              { head: 'verdicts', cell: row => (row.verdict ? `${tally(row.verdicts)} (${row.verdict})` : '-') },
+              { head: 'token block', cell: row => row.tokenBlock ?? '-', right: true },
+            ]),
         )
       })
     })
@@ -75,10 +96,11 @@ function addSubmit(auditor: Command): void {
     .description(
       'send what is queued, of one user or of all, and wait for the verdicts; exits with 1 if a block is refused, an order stays open that can still be paid, or a bank has lost the account',
     )
-    .examples('mupib auditor flush')
-    .does(async (output, user: string | undefined) => {
+    .option(...viaOption)
+    .examples('mupib auditor flush', 'mupib auditor flush alice --via v2')
+    .does(async (output, user: string | undefined, { via }: { via?: string }) => {
       await withAuditor(output, async operations => {
-        const done = await operations.flush({ user })
+        const done = await explainingWait(output, operations, () => operations.flush({ user, via }))
         output.result(done, ({ flushed, refused, outbox, forgottenBy }) =>
           pairs([
             ['users with something to send', flushed],
@@ -170,6 +192,9 @@ function addLists(auditor: Command): void {
     })
 }
 
+const batchesText = ({ batches, blocks, tokens }: Json): string =>
+  `${batches}, with ${counted(String(blocks), 'token block')} and ${counted(String(tokens), 'token')}`
+
 function statusText(status: Json): string {
   return pairs([
     ['auditor', status.name],
@@ -184,6 +209,7 @@ function statusText(status: Json): string {
     ['held', status.held],
     ['awaited blocks', status.awaited],
     ['decided blocks', status.blocks],
+    ['batches since the start', batchesText(status.batches as Json)],
     ['blocked users', status.blocked],
     ['refused users', status.refused],
     ['doubted approvals', status.doubted && `${status.doubted} (see "mupib auditor frozen list")`],

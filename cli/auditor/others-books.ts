@@ -1,18 +1,20 @@
 // Reads what banks and vendors have in their books about an auditor, for reconcile.ts. Amounts are in minor units.
+
 import { dirname, join } from 'node:path'
 import { openAuditorHome } from '../../node/auditor/home.ts'
 import { hasLastStatement, lastRows } from '../../node/auditor/recovery/last-statement.ts'
 import type { Partitioned, Partitions } from '../../node/auditor/reports/partitions.ts'
 import { type BookedRedemption, debitOf, redeemedIn, referenceOf } from '../../node/auditor/reports/statement-rows.ts'
 import { statementRowsMax } from '../../node/bank/api/json.ts'
-import { signedCall } from '../../node/common/http/client.ts'
-import { CertificateChecks } from '../../node/common/http/identity.ts'
-import { MemberNews } from '../../node/common/party/members/member-news.ts'
-import { identityOf, partyNames } from '../../node/common/party/party-home.ts'
-import { serviceNamed } from '../../node/common/party/services.ts'
-import { toMupibError } from '../../node/common/runtime/errors.ts'
-import { statOf } from '../../node/common/runtime/files.ts'
-import { createMemoryDatabase } from '../../node/common/storage/memory-database.ts'
+import { MemberNews } from '../../node/party/members/member-news.ts'
+import { identityOf, partyNames } from '../../node/party/party-home.ts'
+import { bankRequests } from '../../node/party/requests/bank.ts'
+import { serviceNamed } from '../../node/party/services.ts'
+import { signedCall } from '../../node/platform/http/client.ts'
+import { CertificateChecks } from '../../node/platform/http/identity.ts'
+import { toMupibError } from '../../node/platform/runtime/errors.ts'
+import { statOf } from '../../node/platform/runtime/files.ts'
+import { createMemoryDatabase } from '../../node/platform/storage/memory-database.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { FieldReader } from '../../proto/field-reader.ts'
 import { withBank } from '../bank/lazy.ts'
@@ -39,7 +41,8 @@ export interface Sale {
 export interface OthersBooks {
   readonly banks: ReadonlyMap<string, BankBooks>
   readonly vendors: ReadonlyMap<string, Partitioned<Sale>>
-  readonly unchecked: readonly { readonly check: string; readonly reason: string }[]
+  /** `vendor` is set if the books that could not be read are a vendor's. */
+  readonly unchecked: readonly { readonly check: string; readonly reason: string; readonly vendor?: string }[]
   /** Banks in the auditor's books that were removed, and are left out for want of a last statement. */
   readonly endedBanks: readonly string[]
 }
@@ -73,7 +76,7 @@ async function remoteBooks(output: Output, { rows }: Extent, bank: string, parti
   await news.close()
   const caller = { identity: identityOf(home), checks: new CertificateChecks(home.roots, home.members) }
   const peer = serviceNamed(home.servicesFile, bank, 'bank')
-  const page = (after: number) => signedCall(caller, peer, 'GET', `/statement?after=${after}`)
+  const page = (after: number) => signedCall(caller, peer, ...bankRequests.statement({ after }))
   return paidIn(statementRows(bank, page, rows + otherRowsMax), partitions)
 }
 
@@ -116,7 +119,7 @@ export async function* statementRows(bank: string, page: (after: number) => Prom
 }
 
 async function salesThrough(name: string, dir: string, vendor: string, partitions: Partitions) {
-  const { readSales } = await import('../../node/till/operations.ts')
+  const { readSales } = await import('../till/operations.ts')
   const sales = partitions.list<Sale>()
   await readSales(dir, vendor, ({ payment, auditor, price, state }) => {
     const isOpen = state === 'presented' || state === 'waiting'
@@ -132,7 +135,7 @@ async function salesThrough(name: string, dir: string, vendor: string, partition
  */
 export async function othersBooks(output: Output, extent: Extent, partitions: Partitions): Promise<OthersBooks> {
   const [banks, vendors] = [new Map<string, BankBooks>(), new Map<string, Partitioned<Sale>>()]
-  const unchecked: { check: string; reason: string }[] = []
+  const unchecked: OthersBooks['unchecked'][number][] = []
   const { openBankHome } = await import('../../node/bank/home.ts')
   const here = statOf(join(output.dir, 'bank', 'config.json')) && openBankHome(output.dir).name
   const home = openAuditorHome(output.dir)
@@ -154,7 +157,7 @@ export async function othersBooks(output: Output, extent: Extent, partitions: Pa
     try {
       vendors.set(name, await salesThrough(auditor, network, name, partitions))
     } catch (error) {
-      unchecked.push({ check: `what ${name} has delivered`, reason: toMupibError(error).message })
+      unchecked.push({ check: `what ${name} has delivered`, reason: toMupibError(error).message, vendor: name })
     }
   return { banks, vendors, unchecked, endedBanks }
 }

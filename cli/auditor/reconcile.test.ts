@@ -3,10 +3,10 @@ import * as path from 'node:path'
 import { afterEach, expect, it, type MockInstance, onTestFinished, vi } from 'vitest'
 import { type Audit, type AuditRows, checkOf, wholeAudit } from '../../node/auditor/reports/audit.ts'
 import { statementRowsMax, wholeStatement } from '../../node/bank/api/json.ts'
-import * as http from '../../node/common/http/client.ts'
-import { identityOf } from '../../node/common/party/party-home.ts'
-import { serviceNamed } from '../../node/common/party/services.ts'
-import { writeRunFile } from '../../node/common/runtime/run-file.ts'
+import { identityOf } from '../../node/party/party-home.ts'
+import { serviceNamed } from '../../node/party/services.ts'
+import * as http from '../../node/platform/http/client.ts'
+import { writeRunFile } from '../../node/platform/runtime/run-file.ts'
 import { auditBooks, reconcileBooks } from '../../node/testing/parties/audit.ts'
 import { identify, openAccount, revoke } from '../../node/testing/parties/bank.ts'
 import { userKey } from '../../node/testing/parties/homes.ts'
@@ -133,6 +133,9 @@ it('the books of auditor, bank and vendors agree, and a difference is named', as
     'kiosk has delivered what was settled',
   ])
   const dearer = await compare({ ...audit, settlements: [{ ...first!, worth: '9' }, ...rest] })
+  expect(dearer.checks.flatMap(({ differences = [] }) => differences)).toEqual([
+    { key: first!.payload, expected: '9', found: first!.worth },
+  ])
   expect(dearer.checks.flatMap(({ faults }) => faults)).toEqual([
     `payment ${first!.payload}: 9 here, ${first!.worth} there`,
   ])

@@ -15,6 +15,7 @@ import {
 } from '../../node/auditor/reports/audit.ts'
 import { Partitions } from '../../node/auditor/reports/partitions.ts'
 import type { BookedRedemption } from '../../node/auditor/reports/statement-rows.ts'
+import { counted } from '../../proto/formatting.ts'
 import { type Money, moneyIn } from '../bank/money.ts'
 import type { Output } from '../terminal/output.ts'
 import { withAuditor } from './lazy.ts'
@@ -43,14 +44,12 @@ type Row = readonly [string, string]
 /** Compares rows by key, and their sums. A row that one side lacks, or with different amounts, is a fault. */
 function compare(check: string, what: string, ours: readonly Row[], theirs: readonly Row[], money: Money): Check {
   const [here, there] = [new Map(ours), new Map(theirs)]
-  const faults: string[] = []
-  for (const [key, amount] of here)
-    if (there.get(key) !== amount)
-      faults.push(`${what} ${key}: ${money(amount)} here, ${there.has(key) ? money(there.get(key)) : 'nothing'} there`)
-  for (const [key, amount] of there)
-    if (!here.has(key)) faults.push(`${what} ${key}: nothing here, ${money(amount)} there`)
+  const keys = [...new Set([...here.keys(), ...there.keys()])].filter(key => here.get(key) !== there.get(key))
+  const text = (amount: string | undefined): string => (amount === undefined ? 'nothing' : money(amount))
+  const faults = keys.map(key => `${what} ${key}: ${text(here.get(key))} here, ${text(there.get(key))} there`)
+  const differences = keys.map(key => ({ key, expected: here.get(key) ?? '0', found: there.get(key) ?? '0' }))
   const sum = (rows: readonly Row[]): bigint => sumOf(rows.map(([, amount]) => amount))
-  return checkOf(check, sum(ours), sum(theirs), faults)
+  return checkOf(check, sum(ours), sum(theirs), faults, differences)
 }
 
 function transferChecks(audit: AuditRows, bank: string, booked: readonly BookedTransfer[], money: Money): Check[] {
@@ -126,7 +125,8 @@ export function auditIn(output: Output, take: (rows: AuditRows) => void): Promis
       const page = await operations.audit(at)
       counts.blocks += page.decided?.blocks ?? 0
       counts.payments += page.settlements?.length ?? 0
-      if (page.next?.of === at.of) output.progress(`checked ${counts.blocks} blocks and ${counts.payments} payments`)
+      if (page.next?.of === at.of)
+        output.progress(`checked ${counted(counts.blocks, 'block')} and ${counted(counts.payments, 'payment')}`)
       return page
     }, take),
   )
@@ -224,13 +224,13 @@ function compareAll(
   )
   const checks = [...audit.checks, ...ofBanks, ...joinChecks(parts.flatMap(part => part.checks))]
   const awaited = parts.flatMap(part => part.redemptions).filter(({ bank }) => !audit.endedBanks.includes(bank))
-  const counted = (amounts: readonly string[]) => ({ count: amounts.length, amount: sumOf(amounts).toString() })
+  const summed = (amounts: readonly string[]) => ({ count: amounts.length, amount: sumOf(amounts).toString() })
   return {
     checks,
     inFlight: {
       undecided: audit.undecided,
-      transfers: counted(parts.flatMap(part => part.transfers)),
-      redemptions: counted(awaited.map(({ amount }) => amount)),
+      transfers: summed(parts.flatMap(part => part.transfers)),
+      redemptions: summed(awaited.map(({ amount }) => amount)),
       sales: parts.reduce((sum, part) => sum + part.sales, 0),
       tills: [...vendors.keys()],
     },

@@ -1,8 +1,8 @@
-// The commands `auditor trust` and `auditor risk`: how far users are trusted, and what that costs.
+// The commands `auditor trust`, `pardon` and `risk`: how far users are trusted, and what that costs.
 
-import { writeAtomic } from '../../node/common/runtime/files.ts'
+import { writeAtomic } from '../../node/platform/runtime/files.ts'
 import { MupibError } from '../../proto/errors.ts'
-import { type Json, short, toJson } from '../../proto/formatting.ts'
+import { counted, type Json, short, toJson } from '../../proto/formatting.ts'
 import { type Money, moneyIn } from '../bank/money.ts'
 import { type Column, pairs, table } from '../terminal/output.ts'
 import { newFile } from '../terminal/output-paths.ts'
@@ -140,8 +140,8 @@ function userRiskText(risk: Json, money: Money): string {
     ['name', risk.name],
     ['user', risk.user],
     ['W', risk.blockSize],
-    ['at risk', `${money(amount)} (${tokens} tokens)`],
-    ['limit', `${money(below.amount)} (${below.tokens} tokens)`],
+    ['at risk', `${money(amount)} (${counted(tokens, 'token')})`],
+    ['limit', `${money(below.amount)} (${counted(below.tokens, 'token')})`],
     ['risk', money(risk.risk)],
     ['gross loss', `${money(risk.grossLoss)} (paid to vendors for invalid tokens; "covered" is their full price)`],
   ])
@@ -176,6 +176,26 @@ export function addRisk(auditor: Command): void {
             ({ users, banks }) => `${userRisks(users, money)}\n\n${bankRisks(banks, money)}\n\n${riskLegend}`,
           )
         else output.result(await operations.riskOf({ user }), risk => userRiskText(risk, money))
+      })
+    })
+}
+
+/** Adds `auditor pardon`. */
+export function addPardon(auditor: Command): void {
+  auditor
+    .command('pardon <user>')
+    .description("let a blocked or charged user start anew at this auditor; the ledger's count of charges stays")
+    .requiredOption('--reason <text>', 'why, for your records; the same reason pardons a user only once')
+    .examples('mupib auditor pardon alice --reason "case 17: restored an old backup"')
+    .does(async (output, user: string, { reason }: { reason: string }) => {
+      const done = await withAuditor(output, operations => operations.pardon({ user, reason }))
+      output.result(done, ({ outcome, tokens, blockSize }) => {
+        const what = {
+          pardoned: `pardoned ${user}, and charged tokens that no longer count: ${tokens}`,
+          earlier: `nothing has changed: ${user} was pardoned with this reason before, and later charges need another`,
+          not_charged: `nothing has changed: no charge counts against ${user}`,
+        }
+        return `${what[outcome]}; W is ${blockSize}`
       })
     })
 }

@@ -7,6 +7,11 @@
 //
 // Limit: An old copy of the authority's folder may not know that a key was revoked or replaced, and then renews that key's
 // certificate. The bank refuses this certificate, but other parties accept it from whoever gets the file.
+
+import { backdatedMs, checkServiceName, dayMs } from '../../node/authority/authority.ts'
+import { type AuthorityHome, type AuthorityPlace, openAuthorityHome } from '../../node/authority/home.ts'
+import { readPending, revokedCertificates } from '../../node/authority/records.ts'
+import { checkOwner, issuedFor, keepIssued, keysOf, remember, replacedBy } from '../../node/authority/users.ts'
 import { bytesOfHex, toHex } from '../../proto/bytes.ts'
 import { type Certificate, parseCertificate } from '../../proto/certificates.ts'
 import type { Digest } from '../../proto/crypto/hash.ts'
@@ -18,10 +23,6 @@ import { type CustomerRole, customerRoles, readApplication } from '../../proto/j
 import { paymentReference } from '../../proto/joining/payment-reference.ts'
 import { certificateBytes } from '../../proto/payment/certificate-text.ts'
 import { readBatch, type Skipped, writeCertificates } from '../bank/round-files.ts'
-import { backdatedMs, checkServiceName, dayMs } from './authority.ts'
-import { type AuthorityHome, type AuthorityPlace, openAuthorityHome } from './home.ts'
-import { readPending, revokedCertificates } from './records.ts'
-import { checkOwner, issuedFor, keepIssued, keysOf, remember, replacedBy } from './users.ts'
 
 export interface CertifyOptions {
   readonly out: string

@@ -1,6 +1,8 @@
 // The commands `authority …`: certificates and membership.
 
 import { Option } from 'commander'
+import type { AdmitOptions, Asking, IssueOptions, RenewOptions } from '../../node/authority/authority.ts'
+import type { AuthorityPlace } from '../../node/authority/home.ts'
 import { parseCurrency } from '../../proto/money.ts'
 import { references, skippedText } from '../bank/round-commands.ts'
 import { confirm } from '../node/confirm.ts'
@@ -8,11 +10,9 @@ import { timeIn } from '../terminal/durations.ts'
 import { type Output, pairs } from '../terminal/output.ts'
 import { checkNotInput, followLinks, outputFile, outputFolder } from '../terminal/output-paths.ts'
 import type { Command } from '../terminal/program.ts'
-import type { AdmitOptions, Asking, IssueOptions, RenewOptions } from './authority.ts'
 import type { CertifyOptions } from './certify.ts'
-import type { AuthorityPlace } from './home.ts'
 
-const authorityModule = () => import('./authority.ts')
+const authorityModule = () => import('../../node/authority/authority.ts')
 
 const shown = (result: object): string => pairs(Object.entries(result))
 
@@ -33,7 +33,7 @@ function placed(command: Command): Command {
 }
 
 async function placeOf({ dir }: Output, options: PlaceOptions): Promise<AuthorityPlace> {
-  const { authorityKeyFile } = await import('./home.ts')
+  const { authorityKeyFile } = await import('../../node/authority/home.ts')
   const { passphraseOf } = await import('../key/ask-passphrase.ts')
   const { genesis, peers } = options
   return {

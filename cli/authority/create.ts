@@ -1,13 +1,13 @@
 // Makes the key and the root certificate of an authority that a charter will name.
 import { join } from 'node:path'
-import { createKeyFile, writeAtomic } from '../../node/common/runtime/files.ts'
-import { makeFolder } from '../../node/common/runtime/folders.ts'
+import { encryptedKeyText } from '../../node/platform/runtime/encrypted-key.ts'
+import { createKeyFile, writeAtomic } from '../../node/platform/runtime/files.ts'
+import { makeFolder } from '../../node/platform/runtime/folders.ts'
 import { toHex } from '../../proto/bytes.ts'
 import { certificateToPem } from '../../proto/certificates.ts'
 import { randomSeed, signingKeyFromSeed } from '../../proto/crypto/keys.ts'
 import { createRootCertificate } from '../../proto/issuing.ts'
 import { limits } from '../../proto/limits.ts'
-import { encryptedKeyText } from '../key/encrypted-key.ts'
 
 const dayMs = 86_400_000
 

@@ -1,15 +1,16 @@
 // A new authority among running parties, and what a thief of the old key can still do to them.
 import * as fs from 'node:fs'
 import { expect, it, onTestFinished, vi } from 'vitest'
-import { signedCall } from '../../node/common/http/client.ts'
-import { CertificateChecks } from '../../node/common/http/identity.ts'
-import { readCertificateFile } from '../../node/common/party/party-home.ts'
-import { renewAt } from '../../node/common/party/renewal.ts'
+import { keepIssued } from '../../node/authority/users.ts'
+import { Bar } from '../../node/extensions/tabs/buyer/testing/bar.ts'
+import { readCertificateFile } from '../../node/party/party-home.ts'
+import { renewAt } from '../../node/party/renewal.ts'
+import { signedCall } from '../../node/platform/http/client.ts'
+import { CertificateChecks } from '../../node/platform/http/identity.ts'
 import { admit, identify, openAccount, revoke } from '../../node/testing/parties/bank.ts'
 import { BankWorld } from '../../node/testing/parties/bank-world.ts'
 import { eventually, until } from '../../node/testing/waiting.ts'
 import { openWalletHome } from '../../node/wallet/home.ts'
-import { Bar } from '../../node/wallet/tabs/testing/bar.ts'
 import { toBase64, toHex } from '../../proto/bytes.ts'
 import { certificateToPem, parseCertificate } from '../../proto/certificates.ts'
 import { issueCertificate } from '../../proto/issuing.ts'
@@ -17,7 +18,6 @@ import { fetchRenewal } from '../../proto/joining/applicant.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
 import { joiningWorld } from '../join/testing/world.ts'
 import { run } from '../testing/in-process.ts'
-import { keepIssued } from './users.ts'
 
 const forever = { notBefore: 0, notAfter: Date.UTC(9999, 0) }
 
@@ -43,7 +43,7 @@ BankWorld.prototype.serve = async function (name, server) {
 async function start() {
   const joining = await joiningWorld()
   const { world, file, operate, issuer } = joining
-  await world.net.changeValidators({ rules: 4 })
+  await world.net.changeValidators({})
   const state = { auditor: await world.auditor(100), count: 0 }
   await openAccount(world.bank, world.net, 'vendor', 'shop')
   const shop = await world.till('shop')

@@ -4,19 +4,25 @@
 // old key could have forged those in the folder, and a renewal would then admit the thief's key.
 import { readdirSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { authorityKinds } from '../../node/common/party/members/member-registry.ts'
-import { readJson, statOf, unlessMissing, writeOnce } from '../../node/common/runtime/files.ts'
-import { makeFolder } from '../../node/common/runtime/folders.ts'
-import { readGenesis } from '../../node/common/runtime/network-files.ts'
+import type { Asking } from '../../node/authority/authority.ts'
+import { readable, withLedger } from '../../node/authority/decide.ts'
+import { type AuthorityHome, folderOf, openAuthorityHome, openFolder, sharedFile } from '../../node/authority/home.ts'
+import {
+  type AuthorityRecord,
+  addCertificate,
+  decidedNumbers,
+  decidedRecord,
+  registeredMembers,
+} from '../../node/authority/records.ts'
+import { authorityKinds } from '../../node/party/members/member-registry.ts'
+import { readJson, statOf, unlessMissing, writeOnce } from '../../node/platform/runtime/files.ts'
+import { makeFolder } from '../../node/platform/runtime/folders.ts'
+import { readGenesis } from '../../node/platform/runtime/network-files.ts'
 import { toHex } from '../../proto/bytes.ts'
 import type { Certificate } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { genesisHash } from '../../proto/genesis.ts'
 import { isoTime } from '../../proto/time.ts'
-import type { Asking } from './authority.ts'
-import { readable, withLedger } from './decide.ts'
-import { type AuthorityHome, folderOf, openAuthorityHome, openFolder, sharedFile } from './home.ts'
-import { type AuthorityRecord, addCertificate, decidedNumbers, decidedRecord, registeredMembers } from './records.ts'
 
 export interface TakenOver {
   /** The name of the new root. */

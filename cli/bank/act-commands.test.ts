@@ -1,8 +1,8 @@
 import { expect, it, vi } from 'vitest'
-import { payerRows } from '../../node/bank/accounts/payer-index.ts'
-import { findAccounts } from '../../node/bank/accounts/search.ts'
-import { bookBatch } from '../../node/bank/wires/payouts.ts'
-import { planBatch } from '../../node/bank/wires/plan.ts'
+import { Books } from '../../node/bank/accounts/books.ts'
+import { payerRows } from '../../node/extensions/bank-files/payer-index.ts'
+import { bookBatch } from '../../node/extensions/bank-files/payouts.ts'
+import { planBatch } from '../../node/extensions/bank-files/plan.ts'
 import { run } from '../testing/in-process.ts'
 import { senderIban } from './wires/testing/statements.ts'
 import { bankWithRealAccount, payeeIban } from './wires/testing/world.ts'
@@ -90,7 +90,7 @@ it("finds accounts by name, key, payment reference, and the payer's or payee's n
     for await (const wire of context.wires.wiresOf()) rows.push(...payerRows(wire))
     await context.write(rows.map(({ key }) => ({ type: 'delete', key })))
     const read = vi.spyOn(context.wires, 'wire')
-    expect([(await findAccounts(context, 'Erika')).size, read.mock.calls.length]).toEqual([1, 1])
+    expect([(await new Books(context).find('Erika')).size, read.mock.calls.length]).toEqual([1, 1])
   })
 })
 

@@ -1,13 +1,13 @@
 // The commands `bank open|accounts|freeze|unfreeze|close`: which accounts there are, and what they may do.
 import type { Action } from '../../node/bank/accounts/act-store.ts'
-import type { BooksOperations } from '../../node/bank/api/operations.ts'
-import { naming } from '../../node/common/runtime/errors.ts'
+import { naming } from '../../node/platform/runtime/errors.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { short } from '../../proto/formatting.ts'
 import { type Column, type Output, pairs, table } from '../terminal/output.ts'
 import type { Command } from '../terminal/program.ts'
 import { offline, withBank, withBooks } from './lazy.ts'
 import { type Money, moneyIn } from './money.ts'
+import type { BooksOperations } from './operations.ts'
 
 // loaded only when a command runs, so that `mupib --help` is quick
 const argumentsModule = () => import('./arguments.ts')

@@ -1,8 +1,7 @@
 // Arguments of the bank's commands: parties, numbers, and files with returns and answers.
 
 import { dirname, join } from 'node:path'
-import type { BooksOperations } from '../../node/bank/api/operations.ts'
-import { partyConfigFile, readCertificateFile } from '../../node/common/party/party-home.ts'
+import { partyConfigFile, readCertificateFile } from '../../node/party/party-home.ts'
 import {
   besideFile,
   genesisFileOf,
@@ -11,10 +10,10 @@ import {
   readConfig,
   readJson,
   statOf,
-} from '../../node/common/runtime/files.ts'
-import { readGenesis } from '../../node/common/runtime/network-files.ts'
-import { readAtMost, readToEnd } from '../../node/common/runtime/read-file.ts'
-import { usualServicesFile } from '../../node/common/runtime/settings/shared.ts'
+} from '../../node/platform/runtime/files.ts'
+import { readGenesis } from '../../node/platform/runtime/network-files.ts'
+import { readAtMost, readToEnd } from '../../node/platform/runtime/read-file.ts'
+import { usualServicesFile } from '../../node/platform/runtime/settings/shared.ts'
 import { isHex, toHex } from '../../proto/bytes.ts'
 import { type Certificate, parseCertificate } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
@@ -22,6 +21,7 @@ import { beginningOf } from '../../proto/formatting.ts'
 import { isName } from '../../proto/records.ts'
 import { parseSerial } from '../../proto/serial.ts'
 import { decodeText } from '../../proto/text.ts'
+import type { BooksOperations } from './operations.ts'
 
 /** Folders with parties that have an account; auditors are at the top of the network's folder. */
 const partyFolders = ['users', 'vendors'] as const

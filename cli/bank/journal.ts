@@ -1,15 +1,9 @@
 // Writes a period's double-entry journal of a bank or an auditor, as CSV or for hledger. It holds only one page of
 // entries at a time, and fails unless they lead from the opening balances to the closing ones.
 import { once } from 'node:events'
-import { currencyIn } from '../../node/common/party/currency-note.ts'
-import type {
-  AskedEntries,
-  EntryRange,
-  JournalEntry,
-  JournalPeriod,
-  Span,
-} from '../../node/common/party/journal/entries.ts'
-import { csv } from '../../node/common/runtime/csv.ts'
+import { currencyIn } from '../../node/party/currency-note.ts'
+import type { AskedEntries, EntryRange, JournalEntry, JournalPeriod, Span } from '../../node/party/journal/entries.ts'
+import { csv } from '../../node/platform/runtime/csv.ts'
 import { sha256Hex } from '../../proto/crypto/hash.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Plain } from '../../proto/formatting.ts'

@@ -1,6 +1,7 @@
 // Gives commands the bank's operations. They are loaded only when a command runs, so that `mupib --help` is quick.
-import type * as operations from '../../node/bank/api/operations.ts'
+
 import { MupibError } from '../../proto/errors.ts'
+import type * as operations from './operations.ts'
 
 /** The bank's API tells every caller to repeat a booking that is not noted. Its operator has to restore the bank first. */
 function sayIfBehind(error: unknown): never {
@@ -12,10 +13,10 @@ function sayIfBehind(error: unknown): never {
 
 /** Runs `work` on the bank in a directory. Throws what `work` throws. */
 export const withBank: typeof operations.withBank = async (output, work) =>
-  (await import('../../node/bank/api/operations.ts')).withBank(output, work).catch(sayIfBehind)
+  (await import('./operations.ts')).withBank(output, work).catch(sayIfBehind)
 
 export const withBooks: typeof operations.withBooks = async (output, options, work) =>
-  (await import('../../node/bank/api/operations.ts')).withBooks(output, options, work).catch(sayIfBehind)
+  (await import('./operations.ts')).withBooks(output, options, work).catch(sayIfBehind)
 
 /** The option of the commands that use `withBooks`. */
 export const offline: readonly [string, string] = [

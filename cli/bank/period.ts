@@ -5,7 +5,7 @@ import {
   type StatementRowJson,
   wholeStatement,
 } from '../../node/bank/api/json.ts'
-import type { AskedEntries, Span } from '../../node/common/party/journal/entries.ts'
+import type { AskedEntries, Span } from '../../node/party/journal/entries.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { isoTime } from '../../proto/time.ts'
 import type { Output } from '../terminal/output.ts'

@@ -1,5 +1,5 @@
 // The commands `bank applications|admit`: the bank's steps before and after the authority certifies a batch.
-import type { Batch, Undecided } from '../../node/bank/joining/round.ts'
+import type { Batch, Undecided } from '../../node/extensions/joining/round.ts'
 import { type Column, pairs, table } from '../terminal/output.ts'
 import { outputFile } from '../terminal/output-paths.ts'
 import type { Command } from '../terminal/program.ts'
@@ -84,7 +84,7 @@ export function addRoundCommands(bank: Command): void {
       const [{ readCertificates }, { openBankHome }, { admissionsPerPage }] = await Promise.all([
         filesModule(),
         import('../../node/bank/home.ts'),
-        import('../../node/bank/joining/round.ts'),
+        import('../../node/extensions/joining/round.ts'),
       ])
       const certificates = readCertificates(file, openBankHome(output.dir).network)
       const counts = { opened: 0, renewed: 0, known: 0 }

@@ -1,5 +1,5 @@
 // The two files that travel between a bank and the authority: the batch of applications, and their certificates.
-import { parseJsonFile, readBytes } from '../../node/common/runtime/files.ts'
+import { parseJsonFile, readBytes } from '../../node/platform/runtime/files.ts'
 import type { Certificate } from '../../proto/certificates.ts'
 import type { Digest } from '../../proto/crypto/hash.ts'
 import { MupibError } from '../../proto/errors.ts'

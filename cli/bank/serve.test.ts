@@ -1,7 +1,9 @@
 import * as fs from 'node:fs'
 import { expect, it, onTestFinished, vi } from 'vitest'
+import { Bank } from '../../node/bank/bank.ts'
 import { openBankHome } from '../../node/bank/home.ts'
 import { OwnRecords } from '../../node/bank/tokens/own-records.ts'
+import { bankExtensions } from '../../node/extensions/bank.ts'
 import { until } from '../../node/testing/waiting.ts'
 import { run } from '../testing/in-process.ts'
 import { serveBank } from './serve.ts'
@@ -27,4 +29,22 @@ it('BN3: the payout that exposes an old copy says store_behind, and writes no fi
   const { errors } = await payOut('tuesday')
   expect([JSON.parse(errors).error.code, (await ended).code]).toEqual(['store_behind', 'store_behind'])
   expect(fs.existsSync(file('tuesday'))).toBe(false)
+})
+
+it('BN11: a recovery takes the next publication number before the bank serves, so a withheld publication is void', async () => {
+  const { net } = await bankWithRealAccount()
+  const before = await Bank.open({ extensions: bankExtensions, home: openBankHome(net.dir), isForCommand: true })
+  const { publications } = before.status()
+  await before.close()
+  const stop = new Error('stop here')
+  const missing = vi.spyOn(Bank.prototype, 'missing').mockImplementation(async function (this: Bank) {
+    stop.cause = this.status().publications
+    await this.close()
+    throw stop
+  })
+  onTestFinished(() => missing.mockRestore())
+  await expect(serveBank({ dir: net.dir, progress() {} } as never, { spending: true, recover: true })).rejects.toBe(
+    stop,
+  )
+  expect(stop.cause).toBe(publications + 1)
 })

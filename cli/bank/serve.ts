@@ -2,10 +2,13 @@
 
 import { openBankHome } from '../../node/bank/home.ts'
 import { issuePolicyOf } from '../../node/bank/tokens/policy.ts'
-import { accountWarnings } from '../../node/bank/wires/warnings.ts'
-import { CertificateChecks } from '../../node/common/http/identity.ts'
-import { identityOf } from '../../node/common/party/party-home.ts'
+import { accountWarnings } from '../../node/extensions/bank-files/warnings.ts'
+import { identityOf } from '../../node/party/party-home.ts'
+import { commandReachMs } from '../../node/party/reach-ledger.ts'
+import { CertificateChecks } from '../../node/platform/http/identity.ts'
+import { atMost } from '../../node/platform/runtime/timers.ts'
 import { peerIdOf } from '../../proto/crypto/peer-id.ts'
+import { counted } from '../../proto/formatting.ts'
 import type { Output } from '../terminal/output.ts'
 
 /** See `BankOptions`. */
@@ -21,25 +24,34 @@ export async function serveBank(
   { recover = false, standby = false, spending }: ServeOptions,
 ): Promise<void> {
   const home = openBankHome(output.dir)
-  const [{ askingLedger }, { serveMember }, { Bank }, { createBankServer }, { measureBank }] = await Promise.all([
-    import('../terminal/serve.ts'),
-    import('../terminal/serve-member.ts'),
-    import('../../node/bank/bank.ts'),
-    import('../../node/bank/api/service.ts'),
-    import('../../node/bank/metrics.ts'),
-  ])
+  const [{ askingLedger }, { serveMember }, { Bank }, { bankExtensions }, { createBankServer }, { measureBank }] =
+    await Promise.all([
+      import('../terminal/serve.ts'),
+      import('../terminal/serve-member.ts'),
+      import('../../node/bank/bank.ts'),
+      import('../../node/extensions/bank.ts'),
+      import('../../node/bank/api/service.ts'),
+      import('../../node/bank/metrics.ts'),
+    ])
   await serveMember(home, output, { recover, standby }, async ({ log, ...start }) => {
     for (const message of accountWarnings(home)) log({ kind: 'config_warning', message })
     const checks = new CertificateChecks(home.roots, home.members)
     const policy = issuePolicyOf(home, checks)
     const { idleMs } = home.genesis.timing
-    const bank = await askingLedger(output, log => Bank.open({ home, policy, recover, spending, log, ...start }), {
-      recover,
-      idleMs,
-      log,
-    })
+    const bank = await askingLedger(
+      output,
+      log => Bank.open({ extensions: bankExtensions, home, policy, recover, spending, log, ...start }),
+      {
+        recover,
+        idleMs,
+        log,
+      },
+    )
+    // BN11 in node/bank/notes/notary.ts. If a lost store's publication wins, `bank.failed` ends the service with `store_behind`.
+    if (recover && spending) await atMost(commandReachMs, bank.fence()).catch(() => {})
     const { length } = await bank.missing()
-    if (length > 0) output.progress(`nobody can spend while ${length} items are missing: mupib bank missing`)
+    if (length > 0)
+      output.progress(`nobody can spend while ${counted(length, 'item is', 'items are')} missing: mupib bank missing`)
     return {
       title: 'the bank',
       state: () => String(bank.status().state),

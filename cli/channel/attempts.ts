@@ -1,5 +1,5 @@
 // The attempts of `channel open` and `channel pay --count`.
-import type { ClientChannelShown, OpeningOptions } from '../../node/wallet/channels/wallet-channels.ts'
+import type { ClientChannelShown, OpeningOptions } from '../../node/extensions/channels/buyer/wallet-channels.ts'
 import { checkNamesNoAttempt, endAttempts, withAttempt } from '../terminal/attempts.ts'
 import type { Output } from '../terminal/output.ts'
 import { type Command, outputOf } from '../terminal/program.ts'

@@ -1,25 +1,26 @@
 // Does the work of the commands `channel …`, on the wallet's own channels or at a vendor's till.
 
-import { hasLapsed } from '../../node/common/channel/limits.ts'
-import type { Reputation } from '../../node/common/channel/relays.ts'
-import { silentMs } from '../../node/common/http/client.ts'
-import { type Calls, remoteCalls } from '../../node/common/http/operation.ts'
-import { channelsFolder, checkStoreIsThere, identityOf, runningService } from '../../node/common/party/party-home.ts'
-import { renewIfDue } from '../../node/common/party/renewal.ts'
-import { toMupibError } from '../../node/common/runtime/errors.ts'
-import { statOf } from '../../node/common/runtime/files.ts'
-import { interruptible, unlessAborted } from '../../node/common/runtime/interrupt.ts'
-import { atMost } from '../../node/common/runtime/timers.ts'
-import type { VendorChannelShown } from '../../node/till/channels/streams.ts'
-import { openVendorHome, vendorFolder } from '../../node/till/home.ts'
-import { channelOperations } from '../../node/till/operations.ts'
-import type { ClientRule } from '../../node/wallet/channels/client-rules.ts'
+import type { ClientRule } from '../../node/extensions/channels/buyer/client-rules.ts'
 import {
   type ClientChannelShown,
   isUnopened,
   notOpenYet,
   WalletChannels,
-} from '../../node/wallet/channels/wallet-channels.ts'
+} from '../../node/extensions/channels/buyer/wallet-channels.ts'
+import { hasLapsed } from '../../node/extensions/channels/limits.ts'
+import type { Reputation } from '../../node/extensions/channels/relays.ts'
+import { channelOperations } from '../../node/extensions/channels/seller/operations.ts'
+import type { VendorChannelShown } from '../../node/extensions/channels/seller/streams.ts'
+import { openVendorHome } from '../../node/extensions/till.ts'
+import { channelsFolder, checkStoreIsThere, identityOf, runningService } from '../../node/party/party-home.ts'
+import { renewIfDue } from '../../node/party/renewal.ts'
+import { silentMs } from '../../node/platform/http/client.ts'
+import { type Calls, remoteCalls } from '../../node/platform/http/operation.ts'
+import { toMupibError } from '../../node/platform/runtime/errors.ts'
+import { statOf } from '../../node/platform/runtime/files.ts'
+import { interruptible, unlessAborted } from '../../node/platform/runtime/interrupt.ts'
+import { atMost } from '../../node/platform/runtime/timers.ts'
+import { vendorFolder } from '../../node/till/home.ts'
 import { openWalletHome } from '../../node/wallet/home.ts'
 import type { ChannelClaim } from '../../proto/channel/claims.ts'
 import type { Digest } from '../../proto/crypto/hash.ts'

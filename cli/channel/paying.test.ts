@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished, vi } from 'vitest'
-import { ChannelConnection } from '../../node/wallet/channels/connection.ts'
-import type { WalletChannels } from '../../node/wallet/channels/wallet-channels.ts'
+import { ChannelConnection } from '../../node/extensions/channels/buyer/connection.ts'
+import type { WalletChannels } from '../../node/extensions/channels/buyer/wallet-channels.ts'
 import { zeroDigest } from '../../proto/crypto/hash.ts'
 import { closeWithVendor } from './paying.ts'
 

@@ -1,5 +1,5 @@
 // A charter's annex for the commands: from the options of `charter draft`, in the charter's file, and in words.
-import { readCertificateFile } from '../../node/common/party/party-home.ts'
+import { readCertificateFile } from '../../node/party/party-home.ts'
 import { bytesEqual, toHex } from '../../proto/bytes.ts'
 import { parseCertificate } from '../../proto/certificates.ts'
 import type { Annex } from '../../proto/charter/annex.ts'

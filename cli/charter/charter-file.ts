@@ -1,6 +1,6 @@
 // The file that operators pass around while they sign a charter. It also carries the earlier charters, so a governor
 // can check offline, from genesis alone, what the charter would change.
-import { readText, writeAtomic } from '../../node/common/runtime/files.ts'
+import { readText, writeAtomic } from '../../node/platform/runtime/files.ts'
 import { toHex } from '../../proto/bytes.ts'
 import { charterFormFault, signatureFault, successionFault } from '../../proto/charter/approval.ts'
 import { type NamedKey, type SignedCharter, withSignatures } from '../../proto/charter/charter.ts'

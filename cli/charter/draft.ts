@@ -1,5 +1,5 @@
 // `charter draft`: learns the present epoch from the validators, and makes the next charter out of what should change.
-import { silentMs } from '../../node/common/http/client.ts'
+import { silentMs } from '../../node/platform/http/client.ts'
 import { charterFormFault, type Epoch } from '../../proto/charter/approval.ts'
 import type { NamedKey } from '../../proto/charter/charter.ts'
 import { type CharterChanges, nextCharter } from '../../proto/charter/draft.ts'

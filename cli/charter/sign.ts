@@ -1,6 +1,6 @@
 // `charter sign` and `node ready`: a governor approves a charter, and a validator says that it can serve under it.
-import { silentMs } from '../../node/common/http/client.ts'
-import { readIdentity } from '../../node/common/runtime/network-files.ts'
+import { silentMs } from '../../node/platform/http/client.ts'
+import { readIdentity } from '../../node/platform/runtime/network-files.ts'
 import { readValidatorConfig } from '../../node/validator/config.ts'
 import { bytesEqual, toHex } from '../../proto/bytes.ts'
 import { type Requirement, requirementsOf } from '../../proto/charter/approval.ts'

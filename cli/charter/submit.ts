@@ -1,9 +1,11 @@
 // `charter submit`: hands a signed charter to the ledger. Any member can, so neither the authority nor a bank has a veto.
 import { join } from 'node:path'
-import { connectLedger } from '../../node/common/ledger-client/client.ts'
-import { readCertificateFile } from '../../node/common/party/party-home.ts'
-import { besideFile, readConfig, statOf } from '../../node/common/runtime/files.ts'
-import { type Identity, readGenesis, readIdentity } from '../../node/common/runtime/network-files.ts'
+import { within } from '../../node/authority/decide.ts'
+import { type AuthorityPlace, openAuthorityHome } from '../../node/authority/home.ts'
+import { connectLedger } from '../../node/party/ledger-client/client.ts'
+import { readCertificateFile } from '../../node/party/party-home.ts'
+import { besideFile, readConfig, statOf } from '../../node/platform/runtime/files.ts'
+import { readGenesis, readIdentity, type SeededKey } from '../../node/platform/runtime/network-files.ts'
 import { bytesEqual } from '../../proto/bytes.ts'
 import { missingSignatures } from '../../proto/charter/approval.ts'
 import { charterDigest, withSignatures } from '../../proto/charter/charter.ts'
@@ -11,13 +13,11 @@ import { charterRecord } from '../../proto/charter/draft.ts'
 import type { Digest } from '../../proto/crypto/hash.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Genesis } from '../../proto/genesis.ts'
-import { within } from '../authority/decide.ts'
-import { type AuthorityPlace, openAuthorityHome } from '../authority/home.ts'
 import type { Draft } from './charter-file.ts'
 import { checkDeadline } from './sign.ts'
 
 /** The member in whose name a charter goes to the ledger. */
-export interface Submitter extends Identity {
+export interface Submitter extends SeededKey {
   readonly genesis: Genesis
   readonly certificate: Digest
   readonly peersFile: string

@@ -88,6 +88,8 @@ export interface Now {
   /** The server's clock, in milliseconds since 1970. */
   readonly at: number
   readonly validators: readonly ShownValidator[]
+  /** Nodes that show only their status, because the console lacks their secret. */
+  readonly locked: readonly string[]
   /** How many more the present epoch has. */
   readonly unwatched: number
   /** Nodes that do not vote: standbys, newcomers, and former validators that still run. */

@@ -1,5 +1,5 @@
 // `console`: shows a network in the browser.
-import { aborted, interruptible } from '../../node/common/runtime/interrupt.ts'
+import { aborted, interruptible } from '../../node/platform/runtime/interrupt.ts'
 import { pairs } from '../terminal/output.ts'
 import { type Command, wholeNumber } from '../terminal/program.ts'
 import type { WatchedValidator } from './watch.ts'
@@ -14,8 +14,8 @@ interface Options {
 
 /** Returns the validators with these addresses, or those in a directory. Throws `usage`, `bad_config`. */
 export async function validatorsOf(dir: string, nodes: readonly string[]): Promise<WatchedValidator[]> {
-  if (nodes.length === 0) return (await import('./console.ts')).validatorsIn(dir)
-  const { addressesOf, readStatus } = await import('../node/status.ts')
+  const { addressesOf, readStatus, validatorsIn } = await import('../node/status.ts')
+  if (nodes.length === 0) return validatorsIn(dir)
   const asked = await Promise.all(
     nodes.map(async node => {
       const http = addressesOf({ dir, http: node })[0]!
@@ -47,8 +47,9 @@ export function addConsoleCommand(program: Command): void {
       'mupib console --node http://127.0.0.1:4080 --dir auditor',
     )
     .does(async (output, { node, genesis, port }: Options) => {
-      const { openConsole, validatorsIn } = await import('./console.ts')
-      const { genesisFileOf } = await import('../../node/common/runtime/files.ts')
+      const { openConsole } = await import('./console.ts')
+      const { validatorsIn } = await import('../node/status.ts')
+      const { genesisFileOf } = await import('../../node/platform/runtime/files.ts')
       // the default folder may hold another network than that of these validators
       const dir = node.length === 0 || program.opts().dir !== undefined ? output.dir : undefined
       const genesisFile = genesis ?? (dir === undefined ? undefined : genesisFileOf(dir))

@@ -11,6 +11,7 @@ import { eventually } from '../../node/testing/waiting.ts'
 import { toHex } from '../../proto/bytes.ts'
 import { genesisHash, genesisToJson } from '../../proto/genesis.ts'
 import { answerToJson } from '../../proto/proof.ts'
+import { inBatch } from '../../proto/testing/batch.ts'
 import { createAnswer, digestOfName, testGenesis } from '../../proto/testing/fixtures.ts'
 import { firstViewOf } from '../../proto/views.ts'
 import { Browser, chromium, chromiumNote } from '../testing/browser.ts'
@@ -146,10 +147,42 @@ test.skipIf(!chromium)(`shows no token as spent by a certified record that lacks
   await (await (await openOnly(liar)).browse('/tokens/bank-99-0')).until(shows('did not consume bank-99-0'))
 })
 
+test.skipIf(!chromium)(`leads from a block to a batch, its token blocks, and back${chromiumNote}`, async () => {
+  const network = genesisHash(genesis)
+  const { batch, block } = inBatch(network, createAnswer(network))
+  const [ofBatch, ofBlock] = ['batch', 'record'].map(name => `/records/${digestOfName(name)}`)
+  const honest = await validator('v1', {
+    '/blocks/5': { ...answerToJson(batch), recordLeaves: [toHex(batch.recordLeaf)] },
+    [ofBatch!]: { proof: answerToJson(batch) },
+    [ofBlock!]: { proof: answerToJson(block) },
+  })
+  const liar = await validator('v2', {
+    [ofBatch!]: { proof: answerToJson({ ...batch, transactionLeaves: [block.recordLeaf, block.recordLeaf] }) },
+  })
+  const browser = await (await openOnly(honest, liar)).browse('/blocks/5')
+  const follow = (path?: string) => browser.read(`document.querySelector('main a[href="${path}"]').click()`)
+  await browser.until(shows('2 token blocks'))
+  await follow(ofBatch)
+  for (const text of ['Batch of', 'holder_mismatch', '3 payments', 'v2 shows something that nobody certified'])
+    await browser.until(shows(text))
+  await follow(ofBlock)
+  await browser.until(shows('Record 3 of'))
+  await follow(ofBatch)
+  await browser.until(shows('Batch of'))
+})
+
 test.skipIf(!chromium)(`lets no single validator name the leader${chromiumNote}`, async () => {
   const status = { type: 'status', name: 'v1', state: 'voting', view: 1e15, leader: 'nobody' }
   const { browse } = await open(await validator('v1', { '/status': status }))
   await (await browse('/')).until(shows('4 of 4 validators vote, v2 leads'))
+})
+
+test.skipIf(!chromium)(`does not show a stalled validator as a healthy one${chromiumNote}`, async () => {
+  const status = { type: 'status', name: 'v1', state: 'stalled', height: 5, view: 9 }
+  const browser = await (await open(await validator('v1', { '/status': status }))).browse('/')
+  await browser.until(`document.querySelector('.summary.problem')?.innerText.endsWith('v2 leads; v1 is stalled')`)
+  const labels = `[...document.querySelectorAll('.validator .below')].map(label => label.textContent).join()`
+  await browser.until(`${labels} === 'stalled,5,5,5'`)
 })
 
 test.skipIf(!chromium)(`keeps its secret after a link with a wrong one${chromiumNote}`, async () => {

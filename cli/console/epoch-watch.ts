@@ -1,5 +1,5 @@
 // Tells the console who validates now. It believes only charters that it has checked against genesis.
-import { silentMs } from '../../node/common/http/client.ts'
+import { silentMs } from '../../node/platform/http/client.ts'
 import { Epochs } from '../../proto/charter/epochs.ts'
 import type { Genesis } from '../../proto/genesis.ts'
 import { epochOfView } from '../../proto/views.ts'

@@ -3,15 +3,15 @@
 // Limit: The console's page of a vendor gives up once the auditor has some 300,000 settlements.
 import { join } from 'node:path'
 import type { FastifyInstance } from 'fastify'
-import { ownService } from '../../node/common/http/client.ts'
-import { identityOf, type PartyHome } from '../../node/common/party/party-home.ts'
-import { serviceNamed } from '../../node/common/party/services.ts'
-import { toMupibError } from '../../node/common/runtime/errors.ts'
-import { statOf } from '../../node/common/runtime/files.ts'
+import { identityOf, type PartyHome } from '../../node/party/party-home.ts'
+import { serviceNamed } from '../../node/party/services.ts'
+import { ownService } from '../../node/platform/http/client.ts'
+import { toMupibError } from '../../node/platform/runtime/errors.ts'
+import { statOf } from '../../node/platform/runtime/files.ts'
 import { openWalletHome } from '../../node/wallet/home.ts'
 import { fromHex, toHex } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
-import type { Json } from '../../proto/formatting.ts'
+import { counted, type Json } from '../../proto/formatting.ts'
 import { decodeRecordVerdict } from '../../proto/verdict.ts'
 import { listEvidence, showEvidence } from '../evidence/evidence.ts'
 import type { Asked } from '../node/status.ts'
@@ -80,7 +80,7 @@ async function usesOf(auditors: readonly PartyHome[], serial: string): Promise<G
   const found = await Promise.all(
     rows.slice(0, usesMax).map(row => askAny<Purchase>(auditors, `/purchases/${row.digest}`)),
   )
-  const more = rows.length > usesMax ? [`${rows.length - usesMax} more payments have this token`] : []
+  const more = rows.length > usesMax ? [`this token is in ${counted(rows.length - usesMax, 'more payment')}`] : []
   return { rows: found.map(([one]) => one).sort((a, b) => a.takenAt - b.takenAt), gaps: [...gaps, ...more] }
 }
 
@@ -123,6 +123,9 @@ export function addLookups(
   const withGenesis = { ...asked, ...(genesis === undefined ? {} : { genesis }) }
   api.get<Named>('/tokens/:name', ({ params: { name } }) => showToken(withGenesis, name))
   api.get<Named>('/uses/:name', ({ params: { name } }) => usesOf(auditors, name))
+  api.get<{ Querystring: Record<string, string> }>('/purchases', ({ query }) =>
+    askAll(auditors, `/purchases?${new URLSearchParams(query)}`, 'purchases'),
+  )
   api.get<Named>('/purchases/:name', async ({ params: { name } }) => {
     const path = `/purchases/${encodeURIComponent(name)}`
     const [purchase, auditor] = await askAny<Json & { serials: string[] }>(auditors, path)

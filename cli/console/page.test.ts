@@ -1,12 +1,16 @@
 // The page in a real browser, with validators that say what a test wants: text that would act, or 10,000 blocks.
-import { afterEach, expect, test } from 'vitest'
+import { once } from 'node:events'
+import { type AddressInfo, createServer } from 'node:net'
+import { afterEach, expect, test, vi } from 'vitest'
 import type { ListedBlock, NodeEvent, NodeReader } from '../../node/validator/monitoring/http.ts'
 import { startHttp } from '../../node/validator/monitoring/http.ts'
 import { Browser, chromium, chromiumNote } from '../testing/browser.ts'
 import { openConsole } from './console.ts'
 
+const shows = (text: string): string => `document.body.innerText.includes(${JSON.stringify(text)})`
 const closing: (() => Promise<unknown>)[] = []
 afterEach(async () => {
+  vi.unstubAllEnvs()
   for (const close of closing.splice(0).reverse()) await close()
 })
 
@@ -131,6 +135,36 @@ test.skipIf(!chromium)(`Space chooses a validator, and a hint has a line of its 
   await browser.goto(`${origin}/users`)
   await browser.until(`/at hand\\nstart the console/.test(document.body.innerText)`)
 })
+
+test.skipIf(!chromium)(
+  `a validator that wants its secret is alive, and the page asks for it${chromiumNote}`,
+  async () => {
+    const free = createServer().listen(0, '127.0.0.1')
+    await once(free, 'listening')
+    const { port } = free.address() as AddressInfo
+    await once(free.close(), 'close')
+    const reader = { ...longReader(7), height: async () => ({ height: 7 }) }
+    const { stop } = await startHttp(reader, { host: '127.0.0.1', port }, undefined, given => given === 'Bearer s')
+    closing.push(stop)
+    const watched = { name: 'v1', http: vi.fn(() => `http://127.0.0.1:${port}`) }
+    const server = await openConsole({ validators: [watched], genesisFile: undefined, dir: undefined })
+    closing.push(server.close)
+    const browser = await Browser.open()
+    closing.push(() => browser.close())
+    await browser.goto(server.url)
+    await browser.until(`${shows('need the secret of v1')} && ${shows('MUPIB_METRICS_TOKEN')} && ${shows('v1 leads')}`)
+    const ask = (path: string) =>
+      browser.read(
+        `fetch('/api${path}', { headers: { authorization: 'Bearer ${server.url.split('#')[1]}' } }).then(reply => reply.json())`,
+      )
+    // Each new attempt to follow its events is refused, and must leave its state alone.
+    for (const until = watched.http.mock.calls.length + 3; watched.http.mock.calls.length < until;)
+      expect(await ask('/now')).toMatchObject({ validators: [{ state: expect.not.stringContaining('dead') }] })
+    vi.stubEnv('MUPIB_METRICS_TOKEN', 's')
+    await browser.until(`!${shows('secret')}`)
+    expect(await ask(`/validators/v1/heights/${'0'.repeat(64)}`)).toEqual({ height: 7 })
+  },
+)
 
 test.skipIf(!chromium)(`no text of a validator acts in the page${chromiumNote}`, async () => {
   const { browser, origin } = await openPage(attack, hostileReader(), '/')

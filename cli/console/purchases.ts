@@ -1,8 +1,8 @@
 // The newest purchases, and how long verdicts take, from the auditors whose keys are in a directory.
 import { setTimeout as pause } from 'node:timers/promises'
-import { ownService } from '../../node/common/http/client.ts'
-import { identityOf, type PartyHome } from '../../node/common/party/party-home.ts'
-import { serviceNamed } from '../../node/common/party/services.ts'
+import { identityOf, type PartyHome } from '../../node/party/party-home.ts'
+import { serviceNamed } from '../../node/party/services.ts'
+import { ownService } from '../../node/platform/http/client.ts'
 import type { Purchase } from './api.ts'
 
 const askEveryMs = 1_000

@@ -6,8 +6,8 @@
 // party's text as markup.
 import { randomBytes, timingSafeEqual } from 'node:crypto'
 import Fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest } from 'fastify'
-import { boundConnections, checkSource, httpServerOptions } from '../../node/common/http/http-server.ts'
-import { listen, requestError } from '../../node/common/http/server.ts'
+import { boundConnections, checkSource, httpServerOptions } from '../../node/platform/http/http-server.ts'
+import { listen, requestError } from '../../node/platform/http/server.ts'
 import { sha256 } from '../../proto/crypto/hash.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { toJson } from '../../proto/formatting.ts'

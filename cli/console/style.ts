@@ -76,6 +76,7 @@ tr:last-child td { border-bottom: 0; }
 .unknown { color: var(--unknown); background: var(--unknown-back); }
 .hint { display: block; color: var(--ink); }
 .problem { margin: 0 0 1rem; padding: 0.6rem 1rem; border-radius: 8px; color: var(--fail); background: var(--fail-back); }
+.problem.unknown { color: var(--unknown); background: var(--unknown-back); }
 code { font: 0.86rem/1.5 ui-monospace, SFMono-Regular, Menlo, Consolas, "Liberation Mono", monospace; }
 .quarters { display: grid; grid-template-columns: repeat(auto-fit, minmax(16rem, 1fr)); gap: 1rem; margin: 1rem 0; }
 .quarters > .card { margin: 0; }

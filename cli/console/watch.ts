@@ -5,9 +5,10 @@
 // measures the server: about 3 % of one core with four validators under load. A browser takes about as much again.
 import { setMaxListeners } from 'node:events'
 import { setTimeout as pause } from 'node:timers/promises'
-import { readPage } from '../../node/common/http/client.ts'
+import { readPage } from '../../node/platform/http/client.ts'
 import type { NodeEvent } from '../../node/validator/monitoring/http.ts'
 import { faultsTolerated } from '../../proto/chain.ts'
+import type { MupibError } from '../../proto/errors.ts'
 import type { Json } from '../../proto/formatting.ts'
 import { nodeEvents } from '../terminal/node-events.ts'
 import { percentile } from '../terminal/statistics.ts'
@@ -100,6 +101,8 @@ export class Watch {
   readonly #stop = new AbortController()
   readonly #status = new Map<string, ShownValidator>()
   readonly #askedAt = new Map<string, number>()
+  /** Validators that answer, but refuse their events without their secret. */
+  readonly locked = new Set<string>()
   /** The height of the last block that each validator has reported. */
   readonly #reached = new Map<string, number>()
   readonly #seconds: Second[] = []
@@ -129,6 +132,10 @@ export class Watch {
   /** Tells how many of the nodes vote. Former validators and standbys do not raise how many may lie. */
   setVoters(count: number): void {
     this.#voters = count
+  }
+
+  get watched(): readonly WatchedValidator[] {
+    return this.#validators
   }
 
   httpOf(name: string): string | undefined {
@@ -178,12 +185,15 @@ export class Watch {
     const { signal } = this.#stop
     while (!signal.aborted) {
       const url = http()
+      let isLocked = false
       try {
         if (url !== undefined) for await (const event of nodeEvents(url, signal)) this.#note(name, event)
-      } catch {
-        // it does not answer; the next attempt shows whether that has changed
+      } catch (error) {
+        // A validator that asks for its secret is alive. The next attempt shows whether another one has come back.
+        isLocked = (error as MupibError).code === 'permission'
       }
-      if (!signal.aborted) this.#status.set(name, { name, state: 'dead' })
+      if (isLocked) this.locked.add(name)
+      else this.#status.set(name, { name, state: 'dead' })
       await this.#pause(followAgainMs)
     }
   }
@@ -210,6 +220,7 @@ export class Watch {
   }
 
   #note(by: string, event: NodeEvent): void {
+    this.locked.delete(by)
     if (event.type === 'status') this.#status.set(by, shownStatus(by, event))
     if (event.type === 'block') this.#noteBlock(by, event)
     const words = wordsOf(event)

@@ -9,16 +9,16 @@ import { Readable } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
 import { pipeline } from 'node:stream/promises'
 import type { ReadableStream } from 'node:stream/web'
-import { currencyOf } from '../../node/common/party/currency.ts'
-import { exitCodes, toMupibError } from '../../node/common/runtime/errors.ts'
-import { readBytes } from '../../node/common/runtime/files.ts'
-import { atMost } from '../../node/common/runtime/timers.ts'
+import { type Fetched, type FetchLimits, PayingClient } from '../../node/extensions/paywall/buyer/paying-client.ts'
+import type { PaidRequestInit } from '../../node/extensions/paywall/buyer/public-types.ts'
+import { RepeatableRequest } from '../../node/extensions/paywall/buyer/repeatable-request.ts'
+import { leastMaxOf } from '../../node/extensions/tabs/buyer/tab-call.ts'
+import type { FullWallet } from '../../node/extensions/wallet.ts'
+import { currencyOf } from '../../node/party/currency.ts'
+import { exitCodes, toMupibError } from '../../node/platform/runtime/errors.ts'
+import { readBytes } from '../../node/platform/runtime/files.ts'
+import { atMost } from '../../node/platform/runtime/timers.ts'
 import { openWalletHome } from '../../node/wallet/home.ts'
-import { type Fetched, type FetchLimits, PayingClient } from '../../node/wallet/http/paying-client.ts'
-import type { PaidRequestInit } from '../../node/wallet/http/public-types.ts'
-import { RepeatableRequest } from '../../node/wallet/http/repeatable-request.ts'
-import { leastMaxOf } from '../../node/wallet/tabs/tab-call.ts'
-import type { WalletCore } from '../../node/wallet/wallet.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { printable } from '../../proto/formatting.ts'
 import { formatAmount } from '../../proto/money.ts'
@@ -90,9 +90,9 @@ export async function runFetch(output: Output, command: Command, flags: FetchFla
 function inWallet(
   output: Output,
   flags: FetchFlags,
-  work: (wallet: WalletCore, limits: FetchLimits) => Promise<void>,
+  work: (wallet: FullWallet, limits: FetchLimits) => Promise<void>,
 ): Promise<void> {
-  const withLimits = async (wallet: WalletCore): Promise<void> => {
+  const withLimits = async (wallet: FullWallet): Promise<void> => {
     await wallet.learnCurrency()
     await work(wallet, limitsOf(wallet, flags))
   }
@@ -119,7 +119,7 @@ const goneError = (): MupibError =>
 /** Says what was paid, and prints the body for as long as the wallet has to stay open. `printed` resolves at the body's end. */
 async function beginPrinting(
   output: Output,
-  { home }: WalletCore,
+  { home }: FullWallet,
   fetched: Fetched,
   file: string | undefined,
   withHead: boolean,
@@ -175,7 +175,7 @@ async function readData({ text, isRaw }: DataPart, outputFile: string | undefine
 /** Shows what a call would cost. Throws afterwards if that is beyond the limits, as the call itself would. */
 async function showPrice(
   output: Output,
-  wallet: WalletCore,
+  wallet: FullWallet,
   request: RepeatableRequest,
   limits: FetchLimits,
 ): Promise<void> {
@@ -207,7 +207,7 @@ async function showPrice(
 }
 
 /** Throws afterwards if the price is too high. A tab counts credit against the budget, so that is not checked. */
-function showTabPrice(output: Output, { home }: WalletCore, terms: TabTerms, limits: FetchLimits): void {
+function showTabPrice(output: Output, { home }: FullWallet, terms: TabTerms, limits: FetchLimits): void {
   const { vendor, item, price } = terms
   const priceText = formatPrice(price, currencyOf(home))
   output.result({ status: 402, price: minorText(price.amount), kind: price.kind, vendor, item }, () =>

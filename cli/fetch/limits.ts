@@ -1,7 +1,7 @@
 // Turns the options of `fetch` and `user proxy` into a wallet's limits, and the library's hints into those of a command.
-import { readFetchLimits } from '../../node/wallet/http/open-wallet.ts'
-import type { FetchLimits } from '../../node/wallet/http/paying-client.ts'
-import type { WalletCore } from '../../node/wallet/wallet.ts'
+import { readFetchLimits } from '../../node/extensions/paywall/buyer/open-wallet.ts'
+import type { FetchLimits } from '../../node/extensions/paywall/buyer/paying-client.ts'
+import type { FullWallet } from '../../node/extensions/wallet.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { LimitFlags } from './limit-options.ts'
 
@@ -9,7 +9,7 @@ import type { LimitFlags } from './limit-options.ts'
 export const bodyBytesMax = 256 * 1024 * 1024
 
 /** Throws `usage`, `bad_input`. Without `--max-price`, which only a dry run may lack, any price is allowed. */
-export function limitsOf(wallet: WalletCore, flags: LimitFlags): FetchLimits {
+export function limitsOf(wallet: FullWallet, flags: LimitFlags): FetchLimits {
   const { maxPrice, budget, topUp, tab: deposit, tabAhead: ahead, tabTotal: total, forgive } = flags
   if (deposit === undefined && (ahead ?? total ?? forgive) !== undefined)
     throw new MupibError('usage', '--tab-ahead, --tab-total and --forgive need --tab')

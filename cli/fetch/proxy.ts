@@ -12,20 +12,20 @@ import { once } from 'node:events'
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { pipeline } from 'node:stream/promises'
-import { checkSource } from '../../node/common/http/http-server.ts'
-import { currencyOf } from '../../node/common/party/currency.ts'
-import { isOutcomeUnknown, toMupibError } from '../../node/common/runtime/errors.ts'
-import { readBytes, statOf, writeOnce } from '../../node/common/runtime/files.ts'
-import { aborted, interruptible } from '../../node/common/runtime/interrupt.ts'
-import { logStderr } from '../../node/common/runtime/log-output.ts'
-import { errorAnswer } from '../../node/paywall/answers.ts'
-import { upstreamOf } from '../../node/paywall/proxy.ts'
-import { endToEnd, folderOf } from '../../node/paywall/proxy-headers.ts'
-import { peekBody } from '../../node/paywall/request-body.ts'
-import { hopHeaders, sendAnswer } from '../../node/paywall/sending.ts'
-import { type Fetched, type FetchLimits, PayingClient } from '../../node/wallet/http/paying-client.ts'
-import { retryHeader } from '../../node/wallet/tabs/tab-fetch.ts'
-import type { WalletCore } from '../../node/wallet/wallet.ts'
+import { type Fetched, type FetchLimits, PayingClient } from '../../node/extensions/paywall/buyer/paying-client.ts'
+import { errorAnswer } from '../../node/extensions/paywall/seller/answers.ts'
+import { upstreamOf } from '../../node/extensions/paywall/seller/proxy.ts'
+import { endToEnd, folderOf } from '../../node/extensions/paywall/seller/proxy-headers.ts'
+import { peekBody } from '../../node/extensions/paywall/seller/request-body.ts'
+import { hopHeaders, sendAnswer } from '../../node/extensions/paywall/seller/sending.ts'
+import { retryHeader } from '../../node/extensions/tabs/buyer/tab-fetch.ts'
+import type { FullWallet } from '../../node/extensions/wallet.ts'
+import { currencyOf } from '../../node/party/currency.ts'
+import { checkSource } from '../../node/platform/http/http-server.ts'
+import { isOutcomeUnknown, toMupibError } from '../../node/platform/runtime/errors.ts'
+import { readBytes, statOf, writeOnce } from '../../node/platform/runtime/files.ts'
+import { aborted, interruptible } from '../../node/platform/runtime/interrupt.ts'
+import { logStderr } from '../../node/platform/runtime/log-output.ts'
 import { sha256 } from '../../proto/crypto/hash.ts'
 import { type ErrorCode, MupibError } from '../../proto/errors.ts'
 import { printableLine } from '../../proto/formatting.ts'
@@ -51,14 +51,14 @@ const statusOf = ({ code }: MupibError): number =>
   statuses[code] ?? (isOutcomeUnknown(code) || code === 'response_gone' ? 502 : 402)
 
 class PayingProxy {
-  readonly #wallet: WalletCore
+  readonly #wallet: FullWallet
   readonly #client: PayingClient
   readonly #seller: URL
   readonly #limits: FetchLimits
   readonly #secret: string
   readonly #log: (line: string) => void
 
-  constructor(wallet: WalletCore, seller: URL, limits: FetchLimits, secret: string, log: (line: string) => void) {
+  constructor(wallet: FullWallet, seller: URL, limits: FetchLimits, secret: string, log: (line: string) => void) {
     this.#wallet = wallet
     this.#client = new PayingClient(wallet)
     this.#seller = seller
@@ -160,7 +160,7 @@ function secretIn(file: string | undefined): string {
 }
 
 /** Has the seller close its tabs, so that it is paid and the deposits come back. */
-async function closeTabs(output: Output, wallet: WalletCore, { origin }: URL): Promise<void> {
+async function closeTabs(output: Output, wallet: FullWallet, { origin }: URL): Promise<void> {
   const tabs = await wallet.tabs()
   for (const { channel, state } of (await tabs.list()).filter(tab => tab.origin === origin)) {
     if (state === 'settled') continue
@@ -174,7 +174,7 @@ async function closeTabs(output: Output, wallet: WalletCore, { origin }: URL): P
 export async function serveProxy(output: Output, address: string, flags: ProxyFlags): Promise<void> {
   const seller = upstreamOf(address)
   logStderr()
-  const run = async (wallet: WalletCore): Promise<void> => {
+  const run = async (wallet: FullWallet): Promise<void> => {
     await wallet.learnCurrency()
     const [limits, secret] = [limitsOf(wallet, flags), secretIn(flags.secretFile)]
     const proxy = new PayingProxy(wallet, seller, limits, secret, output.progress)

@@ -1,7 +1,7 @@
 // What a genesis file fixes for good. Partners compare its hash, so that the founder cannot give each another network.
 import { dirname, join } from 'node:path'
-import { genesisFileOf, statOf } from '../../node/common/runtime/files.ts'
-import { readGenesis } from '../../node/common/runtime/network-files.ts'
+import { genesisFileOf, statOf } from '../../node/platform/runtime/files.ts'
+import { readGenesis } from '../../node/platform/runtime/network-files.ts'
 import { toHex } from '../../proto/bytes.ts'
 import { checkGenesisCertificates, parseCertificate } from '../../proto/certificates.ts'
 import { ruleVersions } from '../../proto/charter/charter.ts'

@@ -1,10 +1,11 @@
 import fs from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
 import { expect, it, onTestFinished, vi } from 'vitest'
-import { askingAt } from '../../node/common/party/renewal.ts'
-import { readIdentity } from '../../node/common/runtime/network-files.ts'
-import { openLevelDatabase } from '../../node/common/storage/level-database.ts'
-import { sellerOf } from '../../node/paywall/seller.ts'
+import { joining } from '../../node/extensions/joining/bank.ts'
+import { sellerOf } from '../../node/extensions/paywall/seller/seller.ts'
+import { askingAt } from '../../node/party/renewal.ts'
+import { readIdentity } from '../../node/platform/runtime/network-files.ts'
+import { openLevelDatabase } from '../../node/platform/storage/level-database.ts'
 import { openAccount, revoke } from '../../node/testing/parties/bank.ts'
 import { rowsOf } from '../../node/testing/storage/database-suite.ts'
 import { until } from '../../node/testing/waiting.ts'
@@ -190,7 +191,10 @@ it('one IBAN admits only so many, and unpaid applications give way without losin
   await transfer({ amount: 1, text: bob.reference })
   expect(await list()).toMatchObject({ users: 0, unpaid: 1, held: [{ name: bob.name, paidFrom: senderIban }] })
   expect(await list('--approve', bob.reference)).toMatchObject({ users: 1, held: [] })
-  expect(await world.bank.listBatch([], Date.now() + 15 * 86_400_000)).toMatchObject({ unpaid: 0, held: [{}] })
+  expect(await world.bank.part(joining).listBatch([], Date.now() + 15 * 86_400_000)).toMatchObject({
+    unpaid: 0,
+    held: [{}],
+  })
   await transfer({ amount: 9, text: late.reference, iban: otherIban })
   expect(await join('user', 'late')).toMatchObject({ state: 'paid' })
   await round()
@@ -200,10 +204,12 @@ it('one IBAN admits only so many, and unpaid applications give way without losin
 it('only 256 applications wait for their write at once', async () => {
   const { world } = await joiningWorld()
   const apply = (number: number) =>
-    world.bank.enrolments.answer(
-      { purpose: 'join', role: 'vendor', name: 'shop', key: number.toString(16).padStart(64, '0'), signature: '' },
-      '00',
-    )
+    world.bank
+      .part(joining)
+      .enrolments.answer(
+        { purpose: 'join', role: 'vendor', name: 'shop', key: number.toString(16).padStart(64, '0'), signature: '' },
+        '00',
+      )
   const answers = await Promise.allSettled(Array.from({ length: 257 }, (_, at) => apply(at)))
   expect(answers.filter(({ status }) => status === 'rejected')).toMatchObject([{ reason: { code: 'rate_limited' } }])
   await apply(256)
@@ -267,7 +273,7 @@ it('a transfer after the admission never becomes the proof for a new key', async
   await admitAll()
   const thief = await join('user', 'thief', '--replace', ann.name)
   expect(await list()).toMatchObject({ replacements: [{ isConfirmed: false }] })
-  await expect(world.bank.listBatch([thief.reference])).rejects.toMatchObject({ code: 'not_found' })
+  await expect(world.bank.part(joining).listBatch([thief.reference])).rejects.toMatchObject({ code: 'not_found' })
   await transfer(...[ann, thief].map(({ reference }) => ({ amount: 1, text: reference, iban: otherIban })))
   expect(await list()).toMatchObject({ replacements: [{ paidFrom: otherIban, isConfirmed: false }] })
 })
@@ -299,7 +305,7 @@ it('wallets and running tills fetch their renewal, also after the expiry, but no
   const [, robbed] = [await join('user', 'ann'), await join('user', 'bob'), await join('vendor', 'shop')]
   revoke(world.net, robbed.certificate)
   await until(() => world.bank.home.members.isRevoked(robbed.certificate))
-  await until(() => world.bank.endingCertificates.latest().user === 1)
+  await until(() => world.bank.part(joining).endingCertificates.latest().user === 1)
 
   vi.useFakeTimers({ toFake: ['Date', 'setInterval'], shouldAdvanceTime: true })
   onTestFinished(() => void vi.useRealTimers())
@@ -323,6 +329,6 @@ it('wallets and running tills fetch their renewal, also after the expiry, but no
   expect(sellerOf(till).vendorTerms.certificate).toBe(stored())
   expect(await attempt(file('shop'), 'vendor', 'sales')).toEqual([])
   expect(toHex(readIdentity(file('shop/key.json')).key.publicKey)).toBe(shop.publicKey)
-  await until(() => world.bank.endingCertificates.latest().user === 0)
+  await until(() => world.bank.part(joining).endingCertificates.latest().user === 0)
   expect(await round()).toMatchObject({ renewals: 0 })
 })

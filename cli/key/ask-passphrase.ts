@@ -1,9 +1,9 @@
 // Gets the passphrase of a key from a file, or from the person at the terminal.
 import { createInterface } from 'node:readline'
 import { Writable } from 'node:stream'
+import { isEncryptedKey } from '../../node/platform/runtime/encrypted-key.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { readPassphrase } from '../wallet/passphrase.ts'
-import { isEncryptedKey } from './encrypted-key.ts'
 
 export interface PassphraseOptions {
   readonly passphraseFile?: string

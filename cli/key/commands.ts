@@ -2,9 +2,10 @@
 
 import { dirname, join } from 'node:path'
 import { Option } from 'commander'
-import { createKeyFile, statOf, writeAtomic, writeKeyFile } from '../../node/common/runtime/files.ts'
-import { makeFolder } from '../../node/common/runtime/folders.ts'
-import { readIdentity } from '../../node/common/runtime/network-files.ts'
+import { encryptedKeyText, isEncryptedKey, openKey, writeKey } from '../../node/platform/runtime/encrypted-key.ts'
+import { createKeyFile, statOf, writeAtomic, writeKeyFile } from '../../node/platform/runtime/files.ts'
+import { makeFolder } from '../../node/platform/runtime/folders.ts'
+import { readIdentity } from '../../node/platform/runtime/network-files.ts'
 import { toHex } from '../../proto/bytes.ts'
 import { randomSeed, signingKeyFromSeed } from '../../proto/crypto/keys.ts'
 import { MupibError } from '../../proto/errors.ts'
@@ -21,7 +22,6 @@ import {
   passphraseForNewKey,
   passphraseOf,
 } from './ask-passphrase.ts'
-import { encryptedKeyText, isEncryptedKey, openKey, writeKey } from './encrypted-key.ts'
 import {
   defaultPorts,
   type Governor,

@@ -1,9 +1,9 @@
 // member.json: what a member or a governor gives to whoever creates a genesis or drafts a charter. The key never leaves
 // its owner's machine.
 import { isIP } from 'node:net'
-import { parsePublicKey, readJson } from '../../node/common/runtime/files.ts'
-import { amount, hex, oneOf, name as partyName } from '../../node/common/runtime/settings/readers.ts'
-import { derived, type Reader, readAll, required } from '../../node/common/runtime/settings/table.ts'
+import { parsePublicKey, readJson } from '../../node/platform/runtime/files.ts'
+import { amount, hex, oneOf, name as partyName } from '../../node/platform/runtime/settings/readers.ts'
+import { derived, readAll, required, type SettingReader } from '../../node/platform/runtime/settings/table.ts'
 import { fromHex, toHex, Writer } from '../../proto/bytes.ts'
 import { type SigningKey, sign, signatureBytes, verify } from '../../proto/crypto/keys.ts'
 import { peerIdOf } from '../../proto/crypto/peer-id.ts'
@@ -77,14 +77,14 @@ export function memberToText(member: Member | Governor, key: SigningKey): string
 }
 
 /** Declares a key that a governor's file lacks. */
-const ofService = <T>(read: Reader<T>, meaning: string) =>
+const ofService = <T>(read: SettingReader<T>, meaning: string) =>
   derived(
     (fields, key, origin) => (fields.raw('role') === 'governor' ? undefined : read(fields, key, origin)),
     'required, but a governor has none',
     meaning,
   )
 
-const readHost: Reader<Host> = (fields, key) =>
+const readHost: SettingReader<Host> = (fields, key) =>
   parseHost(fields.text(key), defaultPorts[fields.oneOf('role', memberRoles)])
 
 export const memberFileKeys = {

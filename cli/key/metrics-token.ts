@@ -2,7 +2,7 @@
 // passes through nobody else's hands.
 import { randomBytes } from 'node:crypto'
 import { join } from 'node:path'
-import { writeOnce } from '../../node/common/runtime/files.ts'
+import { writeOnce } from '../../node/platform/runtime/files.ts'
 
 /** Keeps a token that the folder already has. */
 export function writeMetricsToken(folder: string): void {

@@ -3,7 +3,7 @@
 
 import { AccountStore } from '../../node/bank/accounts/account-store.ts'
 import { type AccountId, type BookedEvent, type EntryKind, JournalDraft } from '../../node/bank/accounts/accounts.ts'
-import { openLevelDatabase } from '../../node/common/storage/level-database.ts'
+import { openLevelDatabase } from '../../node/platform/storage/level-database.ts'
 import { bytesOfHex } from '../../proto/bytes.ts'
 import type { Digest } from '../../proto/crypto/hash.ts'
 import { assert, MupibError } from '../../proto/errors.ts'

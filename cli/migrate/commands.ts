@@ -1,5 +1,5 @@
 // The command `migrate`.
-import { interruptible } from '../../node/common/runtime/interrupt.ts'
+import { interruptible } from '../../node/platform/runtime/interrupt.ts'
 import { pairs, table } from '../terminal/output.ts'
 import { outputFolder } from '../terminal/output-paths.ts'
 import type { Command } from '../terminal/program.ts'

@@ -2,13 +2,13 @@
 // must not work for a moment, so the validators run once in this process, on loopback, before anybody can reach them.
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
-import { writeAtomic } from '../../node/common/runtime/files.ts'
+import { end } from '../../node/authority/authority.ts'
+import { withLedger } from '../../node/authority/decide.ts'
+import { openAuthorityHome } from '../../node/authority/home.ts'
+import { writeAtomic } from '../../node/platform/runtime/files.ts'
 import { type RunningValidator, startValidator } from '../../node/validator/validator.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { type Json, toJson } from '../../proto/formatting.ts'
-import { end } from '../authority/authority.ts'
-import { withLedger } from '../authority/decide.ts'
-import { openAuthorityHome } from '../authority/home.ts'
 import type { Reading } from './old/store.ts'
 import type { Survey } from './survey.ts'
 

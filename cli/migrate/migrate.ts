@@ -2,8 +2,8 @@
 // keys, members and money move to a new genesis, and the history is kept as files. The old folder is only read.
 import { mkdirSync, realpathSync, rmSync } from 'node:fs'
 import { dirname, join, relative, resolve } from 'node:path'
-import { statOf } from '../../node/common/runtime/files.ts'
-import { makeWhole } from '../../node/common/runtime/own-folders.ts'
+import { statOf } from '../../node/platform/runtime/files.ts'
+import { makeWhole } from '../../node/platform/runtime/own-folders.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { genesisHash } from '../../proto/genesis.ts'
 import { checkFree, followLinks } from '../terminal/output-paths.ts'

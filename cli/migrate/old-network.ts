@@ -1,6 +1,6 @@
 // Recognizes a network of release 4c72fac, which only `migrate`, `verify` and `user restore` can read.
 import { join } from 'node:path'
-import { besideFile, readJson, statOf } from '../../node/common/runtime/files.ts'
+import { besideFile, readJson, statOf } from '../../node/platform/runtime/files.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Json } from '../../proto/formatting.ts'
 import { quoted } from '../terminal/advice.ts'

@@ -2,7 +2,7 @@
 import * as fs from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest'
-import { openLevelDatabase } from '../../node/common/storage/level-database.ts'
+import { openLevelDatabase } from '../../node/platform/storage/level-database.ts'
 import { bytesOfHex, Reader, toHex } from '../../proto/bytes.ts'
 import { migrate } from './migrate.ts'
 import { readOldGenesis } from './old/genesis.ts'

@@ -1,5 +1,7 @@
 // Reads the old banks and the old ledger, writes their history, and compares them: a token that the ledger has consumed
 // must not be credited to its holder, whatever a bank's store says.
+
+import { quorumOf } from '../../proto/chain.ts'
 import type { Digest } from '../../proto/crypto/hash.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { isoTime } from '../../proto/time.ts'
@@ -8,7 +10,6 @@ import { journalOf, type OldBooks, type OldEntry, readBooks } from './old/bank.t
 import { hasRun, hasStore, type OldFolder, type OldParty, registeredRecords } from './old/folder.ts'
 import { type Decided, decidedRecords } from './old/ledger.ts'
 import { type Reading, readStore } from './old/store.ts'
-import { furthestValidator } from './validators.ts'
 
 export interface Member {
   readonly name: string
@@ -181,4 +182,53 @@ function readBank(reading: Reading, party: OldParty, history: History): Promise<
     }
     return { ...books, party, deposits, escrows, settled, transferred, unrefunded: new Set(), unredeemed: new Map() }
   })
+}
+
+function countRecords(reading: Reading, party: OldParty): Promise<number> {
+  if (!hasStore(reading.old, party)) throw new MupibError('store_missing', 'it has no store')
+  return readStore(reading, party, async store => {
+    let count = 0
+    for await (const _ of decidedRecords(store, reading.old)) count += 1
+    return count
+  })
+}
+
+/**
+ * Chooses the validator whose ledger the migration follows: the longest one that verifies. A Byzantine validator can
+ * then only leave blocks out, which the others have. Returns undefined for a network that never ran. Throws
+ * `store_missing` if too few validators are left.
+ */
+async function furthestValidator(
+  reading: Reading,
+  warnings: string[],
+  progress: (line: string) => void,
+): Promise<OldParty | undefined> {
+  const { old, signal } = reading
+  const validators = old.parties.filter(({ role }) => role === 'validator')
+  const quorum = quorumOf(old.genesis.validators.length)
+  const tooFew = (what: string): MupibError =>
+    new MupibError('store_missing', `${old.dir} has ${what}`, { hint: 'copy the folders of all hosts there' })
+  // the new network could not decide anything with fewer
+  if (validators.length < quorum)
+    throw tooFew(`the folders of ${validators.length} validators, and ${quorum} are needed`)
+  if (!hasRun(old)) return undefined
+
+  const verified: { party: OldParty; records: number }[] = []
+  const skipped: string[] = []
+  for (const party of validators) {
+    progress(`verifying the ledger of ${party.name}`)
+    try {
+      verified.push({ party, records: await countRecords(reading, party) })
+    } catch (error) {
+      // a Byzantine store can make its reader fail in any way
+      signal.throwIfAborted()
+      skipped.push(`the ledger of ${party.name} is skipped: ${(error as Error).message}`)
+    }
+  }
+  // a quorum of validators is honest, and one of them may have lost its store
+  const needed = Math.max(1, quorum - 1)
+  if (verified.length < needed)
+    throw tooFew([`${verified.length} ledger(s) that verify, and ${needed} are needed`, ...skipped].join('\n  '))
+  warnings.push(...skipped)
+  return verified.sort((a, b) => b.records - a.records)[0]!.party
 }

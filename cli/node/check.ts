@@ -1,16 +1,16 @@
 // `node check`: verifies the whole store of a stopped validator offline.
 
-import { readGenesis } from '../../node/common/runtime/network-files.ts'
-import type { Database } from '../../node/common/storage/database.ts'
-import { checkStore, openLevelDatabase } from '../../node/common/storage/level-database.ts'
-import { finishReplacement } from '../../node/common/storage/replacement.ts'
-import { verifyState } from '../../node/common/storage/verify-state.ts'
 import { prunedUntil } from '../../node/ledger/pruning.ts'
+import { readGenesis } from '../../node/platform/runtime/network-files.ts'
+import type { Database } from '../../node/platform/storage/database.ts'
+import { checkStore, openLevelDatabase } from '../../node/platform/storage/level-database.ts'
+import { finishReplacement } from '../../node/platform/storage/replacement.ts'
 import { readValidatorConfig } from '../../node/validator/config.ts'
 import { ChainStore } from '../../node/validator/replica/chain-store.ts'
-import { Journal } from '../../node/validator/replica/journal.ts'
+import { WriteAheadLog } from '../../node/validator/replica/write-ahead-log.ts'
 import { Kept } from '../../node/validator/snapshots/kept.ts'
 import { seldom } from '../../node/validator/snapshots/operations.ts'
+import { verifyState } from '../../node/validator/state/verify-state.ts'
 import { bytesOfHex } from '../../proto/bytes.ts'
 import { type Genesis, genesisHash } from '../../proto/genesis.ts'
 import { verifyChain } from './verify-chain.ts'
@@ -52,7 +52,7 @@ export async function checkNode(configFile: string, progress: (line: string) => 
   }
 }
 
-/** Verifies the chain, the state and the consensus journal in an open store. Throws `store_corrupt`. */
+/** Verifies the chain, the state and the write-ahead log in an open store. Throws `store_corrupt`. */
 export async function checkRows(
   database: Database,
   genesis: Genesis,
@@ -66,6 +66,6 @@ export async function checkRows(
   progress('the state')
   const state = await verifyState(database, bytesOfHex(chain.stateRoot), verifier => kept.excuse(verifier))
   progress('the consensus journal')
-  await new Journal().restore(database)
+  await new WriteAheadLog().restore(database)
   return { ...chain, prunedUntil: prunedUntil(store.horizon), stateRows: state.rows }
 }

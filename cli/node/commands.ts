@@ -1,9 +1,12 @@
 // The commands `node …`: one validator.
-import { exitCodes } from '../../node/common/runtime/errors.ts'
+import { exitCodes } from '../../node/platform/runtime/errors.ts'
+import { counted } from '../../proto/formatting.ts'
 import { addReadyCommand } from '../charter/commands.ts'
 import { type Output, pairs } from '../terminal/output.ts'
-import type { Command } from '../terminal/program.ts'
+import { type Command, wholeNumber } from '../terminal/program.ts'
+import type { BlocksOptions } from './blocks.ts'
 import { addSnapshotCommands } from './snapshot-commands.ts'
+import { addSpreadCommand } from './spread-command.ts'
 import { statusText } from './status-text.ts'
 
 interface StatusOptions {
@@ -30,7 +33,9 @@ export function addNodeCommands(program: Command): void {
     'mupib node check --config .mupib/validators/v1/config.json',
   )
   addRunning(node)
+  addBlocks(node)
   addReadyCommand(node)
+  addSpreadCommand(node)
   addOffline(node)
   addSnapshotCommands(node)
 }
@@ -58,6 +63,28 @@ function addRunning(node: Command): void {
     .does((output, options: StatusOptions) => status(output, options))
 }
 
+function addBlocks(node: Command): void {
+  node
+    .command('blocks')
+    .description(
+      'final blocks with their records and verdicts, checked against genesis, oldest first, one on each line',
+    )
+    .option('--from <height>', 'begin at this block (default: 1)', wholeNumber(0))
+    .option('-f, --follow', 'wait for new blocks, until Ctrl-C')
+    .option(
+      '--http <address[=file]>',
+      'where a validator answers, and the file with its secret; may be repeated (default: those of --dir)',
+      (address: string, before: string[] = []) => [...before, address],
+    )
+    .option('--genesis <file>', 'genesis file to check by (default: that of --dir)')
+    .examples(
+      'mupib node blocks --from 100 --follow',
+      "mupib node blocks | jq -c '.records[].payments[].tokens[] | [.serial, .verdict]'",
+      'mupib node blocks --genesis genesis.json --http https://a.example.org=a.token --http https://b.example.org=b.token',
+    )
+    .does(async (output, options: BlocksOptions) => (await import('./blocks.ts')).printBlocks(output, options))
+}
+
 function addOffline(node: Command): void {
   node
     .command('check')
@@ -74,7 +101,10 @@ function addOffline(node: Command): void {
           ['files', report.files],
           ['values', report.values],
           ['records', `${report.records} decided, ${report.pending} waiting`],
-          ['pruned', report.prunedUntil ? `${report.pruned} records, up to ${report.prunedUntil}` : 'nothing'],
+          [
+            'pruned',
+            report.prunedUntil ? `${counted(report.pruned, 'record')}, up to ${report.prunedUntil}` : 'nothing',
+          ],
           ['state rows', report.stateRows],
           ['result', 'everything is what was written, and what a quorum signed'],
         ]),

@@ -4,11 +4,11 @@ import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { readRunFile } from '../../node/common/runtime/run-file.ts'
+import { openAuthorityHome } from '../../node/authority/home.ts'
+import { keepPending } from '../../node/authority/records.ts'
+import { readRunFile } from '../../node/platform/runtime/run-file.ts'
 import { signingKeyFromSeed } from '../../proto/crypto/keys.ts'
 import { signRecord } from '../../proto/records.ts'
-import { openAuthorityHome } from '../authority/home.ts'
-import { keepPending } from '../authority/records.ts'
 import {
   mupib,
   type Result,

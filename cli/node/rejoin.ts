@@ -1,11 +1,11 @@
 // `node rejoin`: the operator allows a store that may have lost votes to vote again, in views beyond all votes that
 // others hold of it.
-import { readGenesis } from '../../node/common/runtime/network-files.ts'
-import { openLevelDatabase } from '../../node/common/storage/level-database.ts'
-import { finishReplacement } from '../../node/common/storage/replacement.ts'
+import { readGenesis } from '../../node/platform/runtime/network-files.ts'
+import { openLevelDatabase } from '../../node/platform/storage/level-database.ts'
+import { finishReplacement } from '../../node/platform/storage/replacement.ts'
 import { readOwnKeys, readValidatorConfig } from '../../node/validator/config.ts'
 import { ChainStore } from '../../node/validator/replica/chain-store.ts'
-import { allowRejoin, isSuspended } from '../../node/validator/replica/journal.ts'
+import { allowRejoin, isSuspended } from '../../node/validator/replica/write-ahead-log.ts'
 import { Roster } from '../../node/validator/roster.ts'
 import { bytesOfHex } from '../../proto/bytes.ts'
 import { faultsTolerated } from '../../proto/chain.ts'

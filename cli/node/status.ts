@@ -1,14 +1,15 @@
 // Validators' status over HTTP: of one by its config or address, or of all in a directory.
 import { readdirSync } from 'node:fs'
 import { basename, join, resolve } from 'node:path'
-import { type CallLimits, readPage, replyBytes, silentMs } from '../../node/common/http/client.ts'
-import { firstAnswer } from '../../node/common/ledger-client/first-answer.ts'
-import { toMupibError } from '../../node/common/runtime/errors.ts'
-import { readConfig, statOf } from '../../node/common/runtime/files.ts'
-import { type RunInfo, readRunFile } from '../../node/common/runtime/run-file.ts'
+import { firstAnswer } from '../../node/party/ledger-client/first-answer.ts'
+import { type CallLimits, readPage, replyBytes, silentMs } from '../../node/platform/http/client.ts'
+import { toMupibError } from '../../node/platform/runtime/errors.ts'
+import { readConfig, statOf } from '../../node/platform/runtime/files.ts'
+import { type RunInfo, readRunFile } from '../../node/platform/runtime/run-file.ts'
 import { readValidatorConfig } from '../../node/validator/config.ts'
 import { faultsTolerated } from '../../proto/chain.ts'
 import { MupibError, transientCodes } from '../../proto/errors.ts'
+import type { WatchedValidator } from '../console/watch.ts'
 import { quoted } from '../terminal/advice.ts'
 
 interface ValidatorFolder {
@@ -20,7 +21,7 @@ interface ValidatorFolder {
  * Returns the validators of a network's directory, or the one whose folder it is. Throws `bad_config` if there are
  * none.
  */
-export function validatorFolders(dir: string): ValidatorFolder[] {
+function validatorFolders(dir: string): ValidatorFolder[] {
   const root = join(dir, 'validators')
   if (statOf(root) !== undefined)
     return readdirSync(root, { withFileTypes: true })
@@ -36,6 +37,10 @@ export function validatorFolders(dir: string): ValidatorFolder[] {
   })
 }
 
+/** Returns the validators that have a folder in a directory. Throws `bad_config`. */
+export const validatorsIn = (dir: string): WatchedValidator[] =>
+  validatorFolders(dir).map(({ name, runFile }) => ({ name, http: () => readRunFile(runFile)?.http }))
+
 /** Where to ask: an address, a validator's config, or a directory. */
 export interface Asked {
   readonly dir: string
@@ -46,7 +51,7 @@ export interface Asked {
 }
 
 /** Parses an address from the command line as the base of URLs. Throws `usage`. */
-function baseOf(address: string): string {
+export function baseOf(address: string): string {
   try {
     return new URL(/^https?:\/\//.test(address) ? address : `http://${address}`).origin
   } catch {
@@ -91,9 +96,9 @@ export function networkStatus(dir: string): Promise<ValidatorStatus[]> {
 }
 
 /** How long a validator may be silent before the next one is asked as well, in milliseconds. */
-const patienceMs = 1_000
+export const patienceMs = 1_000
 
-const archiveHint = 'ask an archive, which is a validator or standby that never prunes: name it with --http'
+export const archiveHint = 'ask an archive, which is a validator or standby that never prunes: name it with --http'
 
 /**
  * Asks one validator after another, until `ask` has read and checked an answer. Of n validators, f may lie and others may

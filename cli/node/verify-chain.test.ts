@@ -1,9 +1,9 @@
 import { beforeAll, describe, expect, it } from 'vitest'
-import type { Database, WriteOp } from '../../node/common/storage/database.ts'
-import { answerKey, blockKey, heightByDigestKey, historyKey, recordKey } from '../../node/common/storage/keys.ts'
-import { createMemoryDatabase } from '../../node/common/storage/memory-database.ts'
-import { type Answer, answerOf } from '../../node/ledger/leaves.ts'
+import { type AnswerLeaves, answerOf } from '../../node/ledger/leaves.ts'
 import { PackedLeaves } from '../../node/ledger/packed-leaves.ts'
+import type { Database, WriteOp } from '../../node/platform/storage/database.ts'
+import { answerKey, blockKey, heightByDigestKey, historyKey, recordKey } from '../../node/platform/storage/keys.ts'
+import { createMemoryDatabase } from '../../node/platform/storage/memory-database.ts'
 import { readHome } from '../../node/validator/home.ts'
 import {
   ChainStore,
@@ -30,7 +30,7 @@ beforeAll(async () => {
   network = genesisHash(genesis)
 })
 
-function recordOf(number: number): { signed: SignedRecord<Revocation>; answer: Answer } {
+function recordOf(number: number): { signed: SignedRecord<Revocation>; answer: AnswerLeaves } {
   const signed = signRecord<Revocation>(
     {
       kind: 'revocation',
@@ -49,7 +49,7 @@ function recordOf(number: number): { signed: SignedRecord<Revocation>; answer: A
 interface Made {
   readonly stored: StoredBlock
   readonly history: History & { readonly completed: readonly Uint8Array[] }
-  readonly answers: readonly Answer[]
+  readonly answers: readonly AnswerLeaves[]
   readonly records: readonly SignedRecord[]
 }
 
@@ -121,7 +121,7 @@ function headed(made: readonly Made[], height: number, changes: Partial<Header>)
 }
 
 /** Stores another answer to the record of block 2, as if it were at this height. */
-function answered(made: readonly Made[], changes: Partial<Answer>, height = 2, place = 0): WriteOp[] {
+function answered(made: readonly Made[], changes: Partial<AnswerLeaves>, height = 2, place = 0): WriteOp[] {
   const answer = { ...made[2]!.answers[0]!, ...changes }
   const key = toHex(answerKey(answer.record))
   const operations = finalBlockOperations(made[height]!.stored, Array(place + 1).fill(answer), [])

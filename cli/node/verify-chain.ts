@@ -2,7 +2,9 @@
 // against its block.
 import type { ChainStore, StoredBlock } from '../../node/validator/replica/chain-store.ts'
 import {
+  batchedIn,
   checkAnswer,
+  checkBatched,
   checkFinal,
   checkRoots,
   checkSeal,
@@ -16,7 +18,7 @@ import { Epochs } from '../../proto/charter/epochs.ts'
 import type { Digest } from '../../proto/crypto/hash.ts'
 import type { Genesis } from '../../proto/genesis.ts'
 import { appendToHistory, emptyHistory, historyLeaf, historyRoot } from '../../proto/history.ts'
-import { digestOfRecordBytes } from '../../proto/records.ts'
+import { decodeHashedRecord, digestOfRecordBytes } from '../../proto/records.ts'
 
 export interface ChainReport {
   readonly height: number
@@ -102,6 +104,12 @@ function checkRecords(chain: ChainStore, stored: StoredBlock, { epochs, kept, co
     if (!chain.isPruned(digest)) checkBytes(chain, digest, what)
     const answer = reading(what, () => chain.answer(digest)) ?? damaged(what, 'its answer is missing')
     const verdict = checkAnswer(answer, stored, place)
+    for (const [index, block] of batchedIn(answer).entries())
+      checkBatched(
+        reading(what, () => chain.answer(block)) ?? damaged(what, `the answer to ${block} is missing`),
+        answer,
+        index,
+      )
     if (isDecision(verdict)) counts.decisions++
     if (answer.isPruned && kept.hasRecord(verdict, header.time, counts.decisions))
       damaged(what, 'it is pruned too early')
@@ -116,4 +124,6 @@ function checkRecords(chain: ChainStore, stored: StoredBlock, { epochs, kept, co
 function checkBytes(chain: ChainStore, digest: Digest, where: string): void {
   const bytes = chain.recordBytes(digest) ?? damaged(where, `the bytes of ${digest} are missing`)
   if (digestOfRecordBytes(bytes) !== digest) damaged(where, `the bytes of ${digest} are others`)
+  // Only decoding compares the token blocks of a batch with their digests.
+  reading(where, () => decodeHashedRecord(bytes, digest))
 }

@@ -1,10 +1,10 @@
 // `postgres import` and `postgres export`.
 import { join } from 'node:path'
-import { openActorHome, readCertificateFile } from '../../node/common/party/party-home.ts'
-import type { StoreHome } from '../../node/common/postgres/follower.ts'
-import { exportStore, importStore } from '../../node/common/postgres/ownership.ts'
-import { exampleUrl, placeOf, postgresVariable } from '../../node/common/postgres/setting.ts'
-import { besideFile, readConfig, readJson, statOf, writeAtomic } from '../../node/common/runtime/files.ts'
+import type { StoreHome } from '../../node/extensions/postgres/follower.ts'
+import { exportStore, importStore } from '../../node/extensions/postgres/ownership.ts'
+import { openActorHome, readCertificateFile } from '../../node/party/party-home.ts'
+import { exampleUrl, placeOf, postgresVariable } from '../../node/party/postgres-setting.ts'
+import { besideFile, readConfig, readJson, statOf, writeAtomic } from '../../node/platform/runtime/files.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Output } from '../terminal/output.ts'
 

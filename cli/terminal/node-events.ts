@@ -2,22 +2,24 @@
 import { request as httpRequest, type IncomingMessage } from 'node:http'
 import { request as httpsRequest } from 'node:https'
 import { createParser } from 'eventsource-parser'
-import { secretFor } from '../../node/common/http/client.ts'
+import { secretFor } from '../../node/platform/http/client.ts'
 import type { NodeEvent } from '../../node/validator/monitoring/http.ts'
 import { MupibError } from '../../proto/errors.ts'
 
 /** Most characters of one event. A validator of ours never sends more. */
 const eventCharsMax = 1024 * 1024
 
+const ignore = (): void => {}
+
 /**
  * Yields a node's events until the signal aborts or the node stops. The first has the type `status`. Throws
- * `unreachable` if nothing answers.
+ * `unreachable` if nothing answers, and `permission` if the node's secret is missing or wrong.
  */
 export async function* nodeEvents(http: string, signal: AbortSignal): AsyncGenerator<NodeEvent> {
   const url = new URL('/events', http)
   const request = (url.protocol === 'https:' ? httpsRequest : httpRequest)(url, { signal, headers: secretFor(url) })
-  // Node leaves nobody to hear of an abort that comes just as the response ends
-  request.once('socket', socket => socket.on('error', () => {}))
+  // Node leaves nobody to hear of an abort that comes just as the response ends. A refused request's socket is used again.
+  request.once('socket', socket => socket.off('error', ignore).on('error', ignore))
   let response: IncomingMessage
   try {
     response = await new Promise((resolve, reject) =>
@@ -37,6 +39,7 @@ export async function* nodeEvents(http: string, signal: AbortSignal): AsyncGener
     },
   })
   try {
+    if (response.statusCode === 403) throw new MupibError('permission', `${url} needs the validator's secret`)
     if (response.statusCode !== 200) throw new MupibError('unreachable', `${url} answers ${response.statusCode}`)
     for await (const text of response.setEncoding('utf8')) {
       parser.feed(text)

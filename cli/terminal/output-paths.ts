@@ -3,8 +3,8 @@
 // The checks that return a path serve as parsers of options. They create nothing.
 import { accessSync, constants, readdirSync, readlinkSync, realpathSync, writeFileSync } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
-import { toMupibError } from '../../node/common/runtime/errors.ts'
-import { statOf, unlessMissing, writeAtomic } from '../../node/common/runtime/files.ts'
+import { toMupibError } from '../../node/platform/runtime/errors.ts'
+import { statOf, unlessMissing, writeAtomic } from '../../node/platform/runtime/files.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { vitalContent, vitalPlace } from './vital-files.ts'
 

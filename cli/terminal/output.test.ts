@@ -1,8 +1,8 @@
 // Text from other parties is shown, but never interpreted by the reader's terminal.
 import { expect, it, onTestFinished, vi } from 'vitest'
-import { errorIn } from '../../node/common/http/client.ts'
-import { errorText } from '../../node/common/runtime/errors.ts'
-import * as logs from '../../node/common/runtime/log-output.ts'
+import { errorIn } from '../../node/platform/http/client.ts'
+import { errorText } from '../../node/platform/runtime/errors.ts'
+import * as logs from '../../node/platform/runtime/log-output.ts'
 import { createLog } from '../../node/validator/monitoring/events.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { pairs, table } from './output.ts'

@@ -1,6 +1,6 @@
 // What commands print: results on stdout (tables on a terminal, JSON for scripts), progress on stderr.
 
-import type { Invocation } from '../../node/common/runtime/invocation.ts'
+import type { Invocation } from '../../node/platform/runtime/invocation.ts'
 import { printableLine, shortened } from '../../proto/formatting.ts'
 
 /** Options that every command has. */
@@ -56,3 +56,7 @@ export function pairs(entries: readonly (readonly [string, unknown])[]): string 
   const width = Math.max(...shown.map(([name]) => name.length))
   return shown.map(([name, value]) => `${name.padEnd(width)}  ${printableLine(String(value))}`).join('\n')
 }
+
+/** Returns how often each name occurs, such as "2 × 11, 1 × 10". */
+export const tally = (names: readonly string[]): string =>
+  [...Map.groupBy(names, name => name)].map(([name, { length }]) => `${length} × ${name}`).join(', ')

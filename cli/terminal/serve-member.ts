@@ -1,23 +1,27 @@
 // Runs a bank or an auditor as a process: first it becomes the owner of its store, if that is in PostgreSQL.
 
 import type { Registry } from '@prometheus-io/client'
-import { addTimeRoute } from '../../node/common/http/time-route.ts'
-import type { LedgerClient } from '../../node/common/ledger-client/types.ts'
-import { readAddresses } from '../../node/common/p2p/address-book.ts'
-import { FailStop } from '../../node/common/party/fail-stop.ts'
-import { untilDismissed } from '../../node/common/party/members/dismissal.ts'
-import { answerOnlyAsOwner, measureOwnership, stateWithoutLease } from '../../node/common/party/ownership-routes.ts'
-import type { ActorHome } from '../../node/common/party/party-home.ts'
-import type { PartyLog } from '../../node/common/party/party-log.ts'
-import { openPartyStore } from '../../node/common/party/party-store.ts'
-import type { WatchOptions } from '../../node/common/party/service/certificate-watch.ts'
-import { whileStarting } from '../../node/common/party/service/waiting-server.ts'
-import { measureLinks } from '../../node/common/party/service-metrics.ts'
-import { lastTerm } from '../../node/common/postgres/history.ts'
-import type { OwnedStore } from '../../node/common/postgres/owned-store.ts'
-import { placeOf, postgresVariable } from '../../node/common/postgres/setting.ts'
-import { abandon } from '../../node/common/runtime/shut-down.ts'
-import type { Database } from '../../node/common/storage/database.ts'
+import { lastTerm } from '../../node/extensions/postgres/history.ts'
+import type { OwnedStore } from '../../node/extensions/postgres/owned-store.ts'
+import {
+  answerOnlyAsOwner,
+  measureOwnership,
+  stateWithoutLease,
+} from '../../node/extensions/postgres/ownership-routes.ts'
+import { FailStop } from '../../node/party/fail-stop.ts'
+import type { LedgerClient } from '../../node/party/ledger-client/types.ts'
+import { untilDismissed } from '../../node/party/members/dismissal.ts'
+import type { ActorHome } from '../../node/party/party-home.ts'
+import type { PartyLog } from '../../node/party/party-log.ts'
+import { openPartyStore } from '../../node/party/party-store.ts'
+import { placeOf, postgresVariable } from '../../node/party/postgres-setting.ts'
+import type { WatchOptions } from '../../node/party/service/certificate-watch.ts'
+import { whileStarting } from '../../node/party/service/waiting-server.ts'
+import { measureLinks } from '../../node/party/service-metrics.ts'
+import { addTimeRoute } from '../../node/platform/http/time-route.ts'
+import { readAddresses } from '../../node/platform/p2p/address-book.ts'
+import { abandon } from '../../node/platform/runtime/shut-down.ts'
+import type { Database } from '../../node/platform/storage/database.ts'
 import type { Log } from '../../node/validator/monitoring/events.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Output } from './output.ts'
@@ -130,8 +134,8 @@ async function becomeOwner(
   const { postgres } = home
   if (!postgres) return undefined
   const [{ ownStore }, { standBy }] = await Promise.all([
-    import('../../node/common/postgres/ownership.ts'),
-    import('../../node/common/party/standby.ts'),
+    import('../../node/extensions/postgres/ownership.ts'),
+    import('../../node/extensions/postgres/standby.ts'),
   ])
   output.progress(`loading the store from PostgreSQL at ${placeOf(postgres)}`)
   const onReady = (http: string): void => {

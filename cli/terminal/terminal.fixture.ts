@@ -1,7 +1,7 @@
 // A command that ends once its terminal is closed.
 import { setTimeout as pause } from 'node:timers/promises'
 import { isatty } from 'node:tty'
-import { outliveOutput } from '../../node/common/runtime/interrupt.ts'
+import { outliveOutput } from '../../node/platform/runtime/interrupt.ts'
 
 outliveOutput()
 process.stdout.write('ready\n')

@@ -1,7 +1,7 @@
 // Recognizes the files that no output may replace: keys, and what a network or a party lives on.
 import { closeSync, openSync, readSync } from 'node:fs'
 import { basename, dirname, join, relative, resolve } from 'node:path'
-import { statOf } from '../../node/common/runtime/files.ts'
+import { statOf } from '../../node/platform/runtime/files.ts'
 
 /** Enough for the keys of a genesis file to show, and for the whole of a config. */
 const headBytes = 64 * 1024

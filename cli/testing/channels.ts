@@ -1,5 +1,5 @@
 // Opens a channel and pays in it as the commands do, but without their attempts and output, for tests.
-import type { OpeningOptions } from '../../node/wallet/channels/wallet-channels.ts'
+import type { OpeningOptions } from '../../node/extensions/channels/buyer/wallet-channels.ts'
 import { type Whose, withChannels } from '../channel/operations.ts'
 import { type PayOptions, type Progress, payIn } from '../channel/paying.ts'
 

@@ -2,7 +2,7 @@
 import { once } from 'node:events'
 import { type AddressInfo, createServer } from 'node:net'
 import { onTestFinished, vi } from 'vitest'
-import { errorText, exitCodeOf } from '../../node/common/runtime/errors.ts'
+import { errorText, exitCodeOf } from '../../node/platform/runtime/errors.ts'
 import { createProgram } from '../main.ts'
 import type { Result } from './programs.ts'
 

@@ -62,7 +62,7 @@ export function addTokenCommands(program: Command): void {
     .examples('mupib token show bank-12-7', 'mupib token show bank-12-7 --http http://127.0.0.1:4080 --json')
     .does(async (output, serial: string, options: { http?: string }) => {
       const { showToken } = await import('./show.ts')
-      const { currencyIn } = await import('../../node/common/party/currency-note.ts')
+      const { currencyIn } = await import('../../node/party/currency-note.ts')
       const history = await showToken({ dir: output.dir, ...options }, serial, output.progress)
       // A validator that is named by its address may be of another network than the folder.
       output.result(history, () =>

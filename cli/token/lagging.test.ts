@@ -3,8 +3,9 @@ import * as fs from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it, onTestFinished, vi } from 'vitest'
-import * as http from '../../node/common/http/client.ts'
+import * as http from '../../node/platform/http/client.ts'
 import { Scene, tokenPage } from '../../node/testing/parties/evidence.ts'
+import { newestRules } from '../../proto/charter/charter.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { genesisToJson } from '../../proto/genesis.ts'
 import { answerToJson } from '../../proto/proof.ts'
@@ -13,12 +14,12 @@ import { showToken } from './show.ts'
 
 /** A validator that is given as a number has reached that height, and knows no use. */
 async function among(nodes: readonly (string | number)[]) {
-  const scene = await Scene.set()
+  const scene = await Scene.set(newestRules)
   const dir = fs.mkdtempSync(join(tmpdir(), 'mupib-token-'))
   onTestFinished(() => fs.rmSync(dir, { recursive: true }))
   fs.writeFileSync(join(dir, 'genesis.json'), genesisToJson(scene.ledger.genesis))
   scene.decide([scene.pay(scene.issue(1))])
-  const record = scene.ledger.order.at(-1)!.digest
+  const record = scene.lastRecord
   const proof = answerToJson(scene.ledger.answers.get(record)!)
   // Only the proof has the true verdict.
   const payments = [{ tokens: [{ publication: 1, index: 0, verdict: '01', use: 'consumed' }] }]

@@ -2,8 +2,9 @@ import * as fs from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it, onTestFinished, vi } from 'vitest'
-import * as http from '../../node/common/http/client.ts'
+import * as http from '../../node/platform/http/client.ts'
 import { forged, Scene, tokenPage } from '../../node/testing/parties/evidence.ts'
+import { newestRules } from '../../proto/charter/charter.ts'
 import { zeroDigest } from '../../proto/crypto/hash.ts'
 import { genesisToJson } from '../../proto/genesis.ts'
 import { Members } from '../../proto/payment/members.ts'
@@ -13,14 +14,14 @@ import { run } from '../testing/in-process.ts'
 import { proveToken } from './proof.ts'
 
 it('gets a user the evidence of a forged payment without the auditor, and believes no validator', async () => {
-  const scene = await Scene.set()
+  const scene = await Scene.set(newestRules)
   const { ledger, network } = scene
   const dir = fs.mkdtempSync(join(tmpdir(), 'mupib-token-'))
   onTestFinished(() => fs.rmSync(dir, { recursive: true }))
   fs.writeFileSync(join(dir, 'genesis.json'), genesisToJson(ledger.genesis))
   const [first, second, third] = scene.issue(3)
   scene.decide([scene.pay([first!]), forged(scene.pay([second!]), network)])
-  const record = ledger.order.at(-1)!.digest
+  const record = scene.lastRecord
   const proof = answerToJson(ledger.answers.get(record)!)
   const asked = vi.spyOn(http, 'readPage')
   onTestFinished(() => asked.mockRestore())
@@ -37,7 +38,7 @@ it('gets a user the evidence of a forged payment without the auditor, and believ
   expect(JSON.parse(verified.output)).toMatchObject({ holds: true, record: { digest: record } })
   expect((await prove({ consumed: undefined }, 'bank-1-1', '--record', record)).exitCode).toBe(0)
   scene.decide([scene.pay([first!])])
-  const again = ledger.order.at(-1)!.digest
+  const again = scene.lastRecord
   const duplicate = { ...tokenPage(again), proof: answerToJson(ledger.answers.get(again)!) }
   for (const [answer, serial, error] of [
     [{ consumed: undefined }, 'bank-1-1', /not_found/],
@@ -53,7 +54,7 @@ it('gets a user the evidence of a forged payment without the auditor, and believ
 
   // an auditor may put a payment that it has declined behind the one that spends its tokens again
   scene.decide([scene.pay([third!]), scene.pay([first!, third!])])
-  const both = ledger.order.at(-1)!.digest
+  const both = scene.lastRecord
   const answer = ledger.answers.get(both)!
   const { payload } = decodeTransactionVerdict(answer.transactionLeaves[1]!)
   const inPayment = (payment: string) =>

@@ -1,8 +1,8 @@
 // Gets the proof of a token's use from any validator. Evidence against an auditor needs one, and that auditor will not help.
 
-import { type CallLimits, readPage } from '../../node/common/http/client.ts'
-import { genesisFileOf } from '../../node/common/runtime/files.ts'
-import { readGenesis } from '../../node/common/runtime/network-files.ts'
+import { type CallLimits, readPage } from '../../node/platform/http/client.ts'
+import { genesisFileOf } from '../../node/platform/runtime/files.ts'
+import { readGenesis } from '../../node/platform/runtime/network-files.ts'
 import { Epochs } from '../../proto/charter/epochs.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Genesis } from '../../proto/genesis.ts'

@@ -1,5 +1,5 @@
 // Reads what one validator says of a token.
-import { type CallLimits, readPage, replyBytes } from '../../node/common/http/client.ts'
+import { type CallLimits, readPage, replyBytes } from '../../node/platform/http/client.ts'
 import { FieldReader } from '../../proto/field-reader.ts'
 import { parseSerial } from '../../proto/serial.ts'
 

@@ -1,12 +1,14 @@
 // `trust table`: shows what a trust model makes of a history of invalid tokens (eqs 3 to 5 and 7), block by block.
 import { InvalidArgumentError, Option } from 'commander'
 import { limits } from '../../proto/limits.ts'
-import { type Rounding, roundings, type TrustModel, type TrustTerms, trustModels } from '../../proto/records.ts'
+import { type Rounding, roundings, type TrustModel } from '../../proto/records.ts'
+import type { OwnFile } from '../own-code/load.ts'
+import { modelOption, termsOf } from '../own-code/trust-function.ts'
 import { table } from '../terminal/output.ts'
 import { type Command, wholeNumber } from '../terminal/program.ts'
 
 interface TableOptions {
-  readonly model: TrustModel
+  readonly model: TrustModel | OwnFile
   readonly w0: number
   readonly invalid: readonly number[]
   readonly rounding: Rounding
@@ -28,7 +30,7 @@ export function addTrustCommands(program: Command): void {
   trust
     .command('table')
     .description("a new user's trust and block size W, one row for each decided block")
-    .addOption(new Option('--model <model>', 'trust model').choices(Object.keys(trustModels)).makeOptionMandatory())
+    .addOption(modelOption().makeOptionMandatory())
     .requiredOption(
       '--w0 <tokens>',
       `first block size, from 1 to ${limits.blockTokens}`,
@@ -43,10 +45,12 @@ export function addTrustCommands(program: Command): void {
     .examples(
       'mupib trust table --model neutral --w0 100 --invalid 5,5,0,3',
       'mupib trust table --model optimistic --w0 50 --invalid 1,1,1 --rounding carry --json',
+      'mupib trust table --model ./logistic.ts,middle=0.2 --w0 100 --invalid 5,5,5,5',
     )
     .does(async (output, { model, w0, invalid, rounding }: TableOptions) => {
       const { explain } = await import('../../proto/trust/trust.ts')
-      const terms: TrustTerms = { w0, model, rounding }
+      const { codeOf } = await import('../own-code/bundle.ts')
+      const terms = termsOf(model, await codeOf('trust function', model), w0, rounding)
       output.result(explain(terms, invalid), rows =>
         table(rows, [
           { head: 'block', cell: row => row.block, right: true },

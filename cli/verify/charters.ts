@@ -1,5 +1,5 @@
 // Fetches the charters from validators' HTTP pages, for commands that keep none.
-import { type CallLimits, readPage, silentMs } from '../../node/common/http/client.ts'
+import { type CallLimits, readPage, silentMs } from '../../node/platform/http/client.ts'
 import { Epochs } from '../../proto/charter/epochs.ts'
 import type { Genesis } from '../../proto/genesis.ts'
 import { proving } from '../../proto/proof.ts'

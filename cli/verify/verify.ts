@@ -1,8 +1,8 @@
 // Verifies a file by its format and explains what it proves. Exits with 1 if it is not valid, with 2 if it is not
 // such a file.
 
-import { parseJsonFile, readBytes } from '../../node/common/runtime/files.ts'
-import { readGenesis } from '../../node/common/runtime/network-files.ts'
+import { parseJsonFile, readBytes } from '../../node/platform/runtime/files.ts'
+import { readGenesis } from '../../node/platform/runtime/network-files.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { evidenceChars } from '../../proto/evidence/evidence-file.ts'
 import { decodeText } from '../../proto/text.ts'

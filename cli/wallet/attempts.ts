@@ -1,6 +1,6 @@
 // The attempts of `user withdraw|pay|return`. Their handle names the entries that the command has put into the wallet's
 // journal, each by number and time, because the number of an entry that was never stored or was dropped is used again.
-import { type Entry, isOpenEntry } from '../../node/wallet/entries.ts'
+import { isOpenEntry, type WalletEntry } from '../../node/wallet/entries.ts'
 import type { Outcome } from '../../node/wallet/entry-runner.ts'
 import type { WalletCore } from '../../node/wallet/wallet.ts'
 import { MupibError } from '../../proto/errors.ts'
@@ -8,16 +8,16 @@ import { endAttempts, withAttempt } from '../terminal/attempts.ts'
 import type { Output } from '../terminal/output.ts'
 import type { Command } from '../terminal/program.ts'
 
-const nameOf = ({ number, time }: Entry): string => `${number}@${time}`
+const nameOf = ({ number, time }: WalletEntry): string => `${number}@${time}`
 
-const entriesOf = ({ state }: WalletCore, handle: string): Entry[] =>
+const entriesOf = ({ state }: WalletCore, handle: string): WalletEntry[] =>
   handle.split(' ').flatMap(name => {
     const entry = state.entry(Number.parseInt(name, 10))
     return entry && nameOf(entry) === name ? entry : []
   })
 
 /** The work of a command. */
-interface Work<T extends Entry> {
+interface Work<T extends WalletEntry> {
   /** The kind of its entries. Those of other kinds only make change, which the wallet finishes by itself. */
   readonly kind: T['kind']
   readonly what: readonly unknown[]
@@ -26,7 +26,11 @@ interface Work<T extends Entry> {
 }
 
 /** Finishes the entries of an equal command that was interrupted, or else begins new ones. Throws like `withAttempt`. */
-export function finishOrBegin<T extends Entry>(command: Command, wallet: WalletCore, work: Work<T>): Promise<void> {
+export function finishOrBegin<T extends WalletEntry>(
+  command: Command,
+  wallet: WalletCore,
+  work: Work<T>,
+): Promise<void> {
   const { home, state } = wallet
   const isOpen = (handle: string, failure: MupibError | undefined): boolean =>
     state.hasFailed ||

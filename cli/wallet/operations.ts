@@ -2,13 +2,14 @@
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
-import { renewIfDue } from '../../node/common/party/renewal.ts'
-import { serviceNamed } from '../../node/common/party/services.ts'
-import { naming, toMupibError } from '../../node/common/runtime/errors.ts'
-import { parseJsonFile, readBytes, readConfig, statOf, writeOnce } from '../../node/common/runtime/files.ts'
-import { makeFolder } from '../../node/common/runtime/folders.ts'
-import { readGenesis } from '../../node/common/runtime/network-files.ts'
-import { openLevelDatabase } from '../../node/common/storage/level-database.ts'
+import { FullWallet } from '../../node/extensions/wallet.ts'
+import { renewIfDue } from '../../node/party/renewal.ts'
+import { serviceNamed } from '../../node/party/services.ts'
+import { naming, toMupibError } from '../../node/platform/runtime/errors.ts'
+import { parseJsonFile, readBytes, readConfig, statOf, writeOnce } from '../../node/platform/runtime/files.ts'
+import { makeFolder } from '../../node/platform/runtime/folders.ts'
+import { readGenesis } from '../../node/platform/runtime/network-files.ts'
+import { openLevelDatabase } from '../../node/platform/storage/level-database.ts'
 import { isOpenEntry } from '../../node/wallet/entries.ts'
 import {
   checkVacant,
@@ -23,7 +24,6 @@ import {
 import { backupText, decryptBackup, fillStore, readBackup } from '../../node/wallet/recovery/backup.ts'
 import { isUnsigned } from '../../node/wallet/state.ts'
 import { WalletStore } from '../../node/wallet/store.ts'
-import { WalletCore } from '../../node/wallet/wallet.ts'
 import { bytesOfHex, toHex } from '../../proto/bytes.ts'
 import { Roots } from '../../proto/charter/roots.ts'
 import { randomSeed } from '../../proto/crypto/keys.ts'
@@ -52,13 +52,13 @@ async function openInTurn(
   dir: string,
   user: string | undefined,
   progress?: (text: string) => void,
-): Promise<WalletCore> {
+): Promise<FullWallet> {
   const home = openWalletHome(dir, user)
   await renewIfDue(home)
   const until = performance.now() + patienceMs
   for (let attempt = 1; ; attempt++) {
     try {
-      return await WalletCore.open({ home })
+      return await FullWallet.open({ home })
     } catch (error) {
       if (toMupibError(error).code !== 'store_locked' || performance.now() > until) throw error
       if (attempt === quietAttempts) progress?.(`waiting for another program to close the wallet of ${home.name}`)
@@ -71,7 +71,7 @@ async function openInTurn(
 export async function withWallet(
   dir: string,
   user: string | undefined,
-  work: (wallet: WalletCore) => Promise<void>,
+  work: (wallet: FullWallet) => Promise<void>,
   progress?: (text: string) => void,
 ): Promise<void> {
   const wallet = await openInTurn(dir, user, progress)
@@ -131,7 +131,7 @@ export async function createWallet(
     }
   }
   // loaded only if needed, because it also uses the ledger
-  const { issue } = await import('../authority/authority.ts')
+  const { issue } = await import('../../node/authority/authority.ts')
   const { certificate } = await issue({ dir: network }, name, {
     role: 'user',
     out: folder,
@@ -148,7 +148,7 @@ export async function createWallet(
 async function checkNameFree(network: string, name: string, key: Uint8Array | undefined): Promise<void> {
   const folder = join(network, 'authority')
   if (!statOf(join(folder, 'key.json'))) return
-  const { issuedTo, keysOf } = await import('../authority/users.ts')
+  const { issuedTo, keysOf } = await import('../../node/authority/users.ts')
   if (keysOf(issuedTo({ folder }, 'user', name)).some(other => !key || other !== toHex(key)))
     throw new MupibError('name_taken', `there is a user ${name} already, whose wallet is elsewhere`, {
       hint: `choose another name; to replace that user's key: mupib authority issue ${name} --role user --out NEW`,
@@ -159,15 +159,15 @@ async function checkNameFree(network: string, name: string, key: Uint8Array | un
 async function membersOf(dir: string, genesisFile: string): Promise<Members> {
   const members = new Members(readGenesis(genesisFile))
   if (!statOf(join(dir, 'authority', 'key.json'))) return members
-  const { openAuthorityHome } = await import('../authority/home.ts')
-  const { decidedMemberships } = await import('../authority/records.ts')
+  const { openAuthorityHome } = await import('../../node/authority/home.ts')
+  const { decidedMemberships } = await import('../../node/authority/records.ts')
   for (const { record } of decidedMemberships(openAuthorityHome({ dir }))) members.apply(record)
   return members
 }
 
 /** Writes a backup that only its owner can read. Throws `bad_input` if the file exists, or the passphrase is not text. */
 export async function backUp(
-  wallet: WalletCore,
+  wallet: FullWallet,
   file: string,
   passphraseFile: string | undefined,
 ): Promise<Record<string, unknown>> {

@@ -1,6 +1,6 @@
 // Reads the passphrase of a backup from a file. The passphrase is the file's text without its last line break.
 
-import { readBytes } from '../../node/common/runtime/files.ts'
+import { readBytes } from '../../node/platform/runtime/files.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { decodeText } from '../../proto/text.ts'
 

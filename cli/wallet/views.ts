@@ -1,11 +1,11 @@
 // How the commands `user …` show a wallet: JSON in minor units, and text in the network's currency.
 
-import { currencyOf } from '../../node/common/party/currency.ts'
-import { type Entry, entryView, historyView, itemOfEntry } from '../../node/wallet/entries.ts'
+import { currencyOf } from '../../node/party/currency.ts'
+import { entryView, historyView, itemOfEntry, type WalletEntry } from '../../node/wallet/entries.ts'
 import type { Outcome } from '../../node/wallet/entry-runner.ts'
 import { copyHint } from '../../node/wallet/rules.ts'
 import type { WalletCore } from '../../node/wallet/wallet.ts'
-import type { Json } from '../../proto/formatting.ts'
+import { counted, type Json } from '../../proto/formatting.ts'
 import { formatAmount, parseAmount } from '../../proto/money.ts'
 import type { Refund } from '../../proto/payment/refund.ts'
 import { isoTime } from '../../proto/time.ts'
@@ -21,7 +21,7 @@ export interface WalletViews {
   /** Formats an entry as JSON, with the problem that stopped it, if any. */
   outcome(outcome: Outcome): Json
   /** Formats entries, newest first, and puts the refunds, oldest first, between them by their time. */
-  history(entries: readonly Entry[], refunds: readonly Refund[]): Json[]
+  history(entries: readonly WalletEntry[], refunds: readonly Refund[]): Json[]
   entryTable(rows: readonly Json[], ifEmpty?: string): string
   paidText(outcome: Outcome): string
   balanceText(balance: Json): string
@@ -115,7 +115,7 @@ const balanceText = (balance: Json, money: Money): string =>
   pairs([
     ['wallet', balance.name],
     ['tokens', `${balance.tokens} free, worth ${money(balance.amount)}`],
-    ['pledged', balance.pledged && `${balance.pledged} ${balance.pledged === 1 ? 'token' : 'tokens'}`],
+    ['pledged', balance.pledged && counted(`${balance.pledged}`, 'token')],
     ['returning', balance.returning],
     ['unchecked', balance.unchecked],
     ['too old to pay', balance.payByPassed],

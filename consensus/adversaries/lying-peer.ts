@@ -2,12 +2,12 @@
 // something else.
 import { createBlock } from '../../proto/chain.ts'
 import { zeroDigest } from '../../proto/crypto/hash.ts'
-import type { Answer } from '../machine.ts'
+import type { FetchResult } from '../machine.ts'
 import type { Random } from '../random.ts'
 import type { FinalBlock } from '../types.ts'
 import type { Wrap } from './wrap.ts'
 
-type Chain = Extract<Answer, { type: 'chain' }>
+type Chain = Extract<FetchResult, { type: 'chain' }>
 
 function falseChain(honest: Chain, random: Random): Chain {
   const { blocks } = honest

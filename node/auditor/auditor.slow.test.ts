@@ -4,17 +4,17 @@ import { bytesOfHex, toHex } from '../../proto/bytes.ts'
 import { createFinding } from '../../proto/evidence/verify.ts'
 import { signedParts } from '../../proto/payment/payment.ts'
 import { parseProof, verifyProof } from '../../proto/proof.ts'
-import { decodeRecord } from '../../proto/records.ts'
+import { decodeRecord, spendingIn } from '../../proto/records.ts'
 import { signStatement, statementToJson, verifyStatement } from '../../proto/statements.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
-import { decodeTransactionVerdict } from '../../proto/verdict.ts'
-import { signedCall } from '../common/http/client.ts'
-import { CertificateChecks } from '../common/http/identity.ts'
-import { createServer } from '../common/http/server.ts'
-import { identityOf } from '../common/party/party-home.ts'
-import { transfersPerPage } from '../common/runtime/parts.ts'
-import type { Database } from '../common/storage/database.ts'
-import { createMemoryDatabase } from '../common/storage/memory-database.ts'
+import { decodeRecordVerdict, decodeTransactionVerdict } from '../../proto/verdict.ts'
+import { identityOf } from '../party/party-home.ts'
+import { signedCall } from '../platform/http/client.ts'
+import { CertificateChecks } from '../platform/http/identity.ts'
+import { createServer } from '../platform/http/server.ts'
+import { transfersPerPage } from '../platform/runtime/parts.ts'
+import type { Database } from '../platform/storage/database.ts'
+import { createMemoryDatabase } from '../platform/storage/memory-database.ts'
 import { AuditorWorld, said, type TestUser } from '../testing/parties/auditor.ts'
 import { admit, identify } from '../testing/parties/bank.ts'
 import { altered } from '../testing/parties/homes.ts'
@@ -25,7 +25,7 @@ import type { Auditor } from './auditor.ts'
 import { openAuditorHome } from './home.ts'
 import { paidTransfer } from './recovery/paid-transfers.ts'
 import { blocksJson, trustJson } from './reports/reports.ts'
-import { tokenProof } from './reports/token-proof.ts'
+import { tokenProof } from './reports/tokens.ts'
 import { emptyTotals } from './settlement/rules.ts'
 
 const trust = { w0: 6 }
@@ -56,8 +56,8 @@ const last = async (auditor: Auditor, digest: string): Promise<string> => said((
 /** Counts how often each payment is in a decided block of the ledger. */
 function decidedPayloads(): Map<string, number> {
   const counts = new Map<string, number>()
-  for (const answer of world.net.ledger.answers.values())
-    for (const leaf of answer.transactionLeaves) {
+  for (const { recordLeaf, transactionLeaves } of world.net.ledger.answers.values())
+    for (const leaf of decodeRecordVerdict(recordLeaf).kind === 'tokenBatch' ? [] : transactionLeaves) {
       const { payload } = decodeTransactionVerdict(leaf)
       counts.set(payload, (counts.get(payload) ?? 0) + 1)
     }
@@ -118,12 +118,13 @@ describe('payments', () => {
     const auditor = await open()
     const user = await world.user(6)
     const { validators } = world.net
-    // one that validators refuse stays refused, however often the client sends it
+    // one that validators refuse stays refused, however often the client sends it, in a batch or alone
     let refused: string | undefined
     for (const validator of validators)
       validator.script = (frame, reply) => {
         if (frame.type !== 'submit') return false
-        const { digest } = decodeRecord(frame.record)
+        const signed = decodeRecord(frame.record)
+        const { digest } = spendingIn(signed)[0] ?? signed
         refused ??= digest
         if (digest !== refused) return false
         reply({ type: 'error', code: 'certificate_dead', message: 'no more', hint: undefined })

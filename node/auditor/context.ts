@@ -1,49 +1,44 @@
 // What the parts of an auditor share: its home, its stores and its log. A part returns its changes as values, so that
 // its caller can write several in one batch. Whatever must wait for that write runs in the change's `done`.
 
-import { FailStop } from '../common/party/fail-stop.ts'
-import { LedgerShares } from '../common/party/ledger-shares.ts'
-import type { PartyLog } from '../common/party/party-log.ts'
-import type { Database, WriteOp } from '../common/storage/database.ts'
+import { FailStop } from '../party/fail-stop.ts'
+import { LedgerQuotas } from '../party/ledger-shares.ts'
+import type { PartyLog } from '../party/party-log.ts'
+import type { Database, WriteOp } from '../platform/storage/database.ts'
 import type { AuditorHome } from './home.ts'
+import { Guards } from './recovery/guards.ts'
 import { SalesWindow } from './recovery/sales-window.ts'
-import type { RecoveryHooks } from './recovery-hooks.ts'
 import { Newest } from './reports/newest.ts'
-import { Journal } from './settlement/journal.ts'
+import { AuditorJournal, type Booking } from './settlement/journal.ts'
 import { MoneyStore } from './settlement/money-store.ts'
 import { AuditorStore } from './store.ts'
 import { TrustStore } from './trust/trust-store.ts'
 
-/** Changed rows, and what to do after they are written. */
+/** What to store, and what to do once it is on disk. */
 export interface Change {
-  readonly operations: readonly WriteOp[]
+  /** Rows, and bookings for the journal. They share one list, so that code which joins changes cannot drop a booking. */
+  readonly operations: readonly (WriteOp | Booking)[]
   readonly done?: () => void
 }
 
-export class Context {
+export class AuditorContext {
   readonly home: AuditorHome
   readonly log: PartyLog
   readonly store: AuditorStore
   readonly trust: TrustStore
   readonly money: MoneyStore
-  readonly journal: Journal
+  readonly journal: AuditorJournal
   readonly newest: Newest = new Newest()
   /** By bank: what the auditor's account held at its last reply, in minor units. Only metrics use it. */
   readonly balances = new Map<string, bigint>()
   /** Limits how much each customer may have the auditor add to the ledger. */
-  readonly shares: LedgerShares
+  readonly shares: LedgerQuotas
   readonly salesWindow: SalesWindow
-  /** Set once by auditor.ts, after it has created the parts that recovery works on and before any of them runs. */
-  recovery!: RecoveryHooks
+  readonly guards: Guards = new Guards(this)
   readonly #begun = performance.now()
   readonly #failStop = new FailStop()
   /** Rejects if the auditor cannot continue. */
   readonly failed = this.#failStop.failed
-  /**
-   * Until the auditor's bank has confirmed that the store is current, the store may be an old copy that lacks the
-   * answers to payments up to this time, in milliseconds since 1970. After that it is 0. Only recovery/ uses it.
-   */
-  uncheckedUpTo = 0
   #isClosing = false
   #lastWrite: Promise<void> = Promise.resolve()
 
@@ -53,16 +48,20 @@ export class Context {
     this.store = new AuditorStore(database)
     this.trust = new TrustStore(database)
     this.money = new MoneyStore(database)
-    this.journal = new Journal(database)
-    this.shares = new LedgerShares(home.genesis, database)
+    this.journal = new AuditorJournal(database)
+    this.shares = new LedgerQuotas(home.genesis, database)
     this.salesWindow = new SalesWindow(this.store, home.genesis.timing.paymentMs)
     this.failed.catch(() => {})
   }
 
   /** Writes several changes at once, with their entries in the journal. If a write fails, the auditor stops. */
   write(changes: readonly Change[]): Promise<void> {
-    const rows = changes.flatMap(({ operations }) => operations)
-    const stored = this.store.write([...rows, ...this.journal.rowsFor(rows)])
+    const rows: WriteOp[] = []
+    const entries: WriteOp[] = []
+    for (const operation of changes.flatMap(({ operations }) => operations))
+      if ('figures' in operation) entries.push(...this.journal.book(operation))
+      else rows.push(operation)
+    const stored = this.store.write([...rows, ...entries])
     this.#lastWrite = stored
     stored.then(
       () => {

@@ -2,8 +2,8 @@
 import { MupibError } from '../../proto/errors.ts'
 import { limits } from '../../proto/limits.ts'
 import { type Rounding, roundings, type TrustModel, trustModels } from '../../proto/records.ts'
-import { type ActorHome, openActorHome } from '../common/party/party-home.ts'
-import { amount, flag, integer, oneOf, text } from '../common/runtime/settings/readers.ts'
+import { type ActorHome, openActorHome } from '../party/party-home.ts'
+import { amount, flag, integer, oneOf, text } from '../platform/runtime/settings/readers.ts'
 import {
   byDefault,
   derived,
@@ -11,10 +11,10 @@ import {
   keyed,
   object,
   optional,
-  type Reader,
   required,
+  type SettingReader,
   type Values,
-} from '../common/runtime/settings/table.ts'
+} from '../platform/runtime/settings/table.ts'
 
 /** A block of W0 tokens plus one more payment must still fit into a record. */
 const w0Max = limits.blockTokens - limits.paymentTokens
@@ -36,7 +36,7 @@ const trust = group({
 
 const early = object({ shareBp: keyed('share', required(integer(1, 10_000), 'the share of W, in basis points')) })
 
-const amountsByName: Reader<ReadonlyMap<string, bigint>> = (config, key, origin) => {
+const amountsByName: SettingReader<ReadonlyMap<string, bigint>> = (config, key, origin) => {
   const fields = config.object(key)
   return new Map(fields.names().map(name => [name, amount(fields, name, origin)]))
 }

@@ -1,42 +1,25 @@
-// All that the path of an ordinary payment asks of recovery/: what to do because a store was lost, a key was stolen or a
-// bank was removed. In a healthy network every guard passes and every lookup finds nothing. The guards on payments are
-// synchronous, so that nothing can happen between a check and its effect. recovery/hooks.ts implements this.
+// The work that the path of an ordinary payment hands to recovery/, because a store was lost, a key was stolen or a bank
+// was removed. recovery/hooks.ts implements this. The checks that only read are in `AuditorContext.guards`.
 import type { Certificate } from '../../proto/certificates.ts'
 import type { Digest } from '../../proto/crypto/hash.ts'
-import type { PresentedPayment } from '../../proto/payment/payment.ts'
-import type { Peer } from '../common/http/client.ts'
-import type { WriteOp } from '../common/storage/database.ts'
+import type { Peer } from '../platform/http/client.ts'
+import type { HttpCall } from '../platform/http/request.ts'
+import type { WriteOp } from '../platform/storage/database.ts'
 import type { Presented, StoredPayment } from './authorization/payment-store.ts'
 import type { Settlement } from './settlement/money-tables.ts'
 
-export interface RecoveryHooks {
+export interface AuditorRecoveryHooks {
   /**
    * Returns a presented payment as lost if an earlier store may have answered it, and its vendor has not presented it since.
    * Throws `rate_limited`.
    */
   findLost(digest: Digest, presented: Presented, vendor: Certificate): LostPayment | undefined
-  /** Throws `too_early` for a request that may be the replay of one that an earlier store has answered. */
-  checkNotReplayed(presented: Presented): void
-  /** Returns whether a lost store may have approved a payment that this store does not know. */
-  mayBeApproved(payment: PresentedPayment): boolean
-  /** Call this before refusing a payment, which frees its tokens. Throws `too_early` if `mayBeApproved`. */
-  checkUnanswered(payment: PresentedPayment): void
-  /** False while the store may be an old copy, because the auditor's bank has not yet answered. */
-  readonly isStoreChecked: boolean
-  /** For a payment from before the last recovery, returns until when its till may bring it back. Otherwise undefined. */
-  salesWindowEnd(payment: PresentedPayment): number | undefined
-  /** Returns whether the auditor can promise a user that no lost payment will consume the user's tokens. */
-  vouchFor(user: string): Promise<boolean>
 
   /** Restores the user's blocks that the ledger has and the store lacks. */
   restoreLostBlocks(user: string): void
   /** Call this after the ledger has answered a user's block, since a lost block may have waited for that. */
   noteBlockAnswered(user: string): void
 
-  /** Returns the other banks at which a lost store may have paid for a payment; undefined if there are none. */
-  perhapsPaidAt(payment: PresentedPayment): readonly string[] | undefined
-  /** Returns whether an open transfer must wait for the operator's ruling. */
-  isFrozen(settlement: Settlement): boolean
   /**
    * Ends a transfer in whose place the bank has paid another. Returns false if the transfer stays open.
    * @param mark `bankLink.markOf` when the transfer was sent
@@ -61,7 +44,7 @@ export interface LostPayment {
 /** Carries orders to banks. If a reply shows that a bank has lost orders that it had confirmed, they are opened again. */
 export interface BankLink {
   /** Sends orders. Pass the reply to `confirm`. Throws what calling the bank throws, and `malformed`. */
-  order<Result>(peer: Peer, path: string, body: object): Promise<Reply<Result>>
+  order<Result>(peer: Peer, call: HttpCall): Promise<Reply<Result>>
   /**
    * Writes what a reply confirms, and then calls `end` to close those orders. Throws `unreachable` if the bank has
    * restarted since that reply.

@@ -4,8 +4,9 @@ import { bytesOfHex, toHex } from '../../proto/bytes.ts'
 import { parseProof, proofToJson, verifyProof } from '../../proto/proof.ts'
 import type { LooseToken } from '../../proto/token.ts'
 import { groupDigest, TokenHasher, verifyToken } from '../../proto/token.ts'
-import type { Database, WriteOp } from '../common/storage/database.ts'
-import { createMemoryDatabase } from '../common/storage/memory-database.ts'
+import { bankExtensions } from '../extensions/bank.ts'
+import type { Database, WriteOp } from '../platform/storage/database.ts'
+import { createMemoryDatabase } from '../platform/storage/memory-database.ts'
 import { createTestNetwork, type TestNetwork } from '../testing/client.ts'
 import { openAccount } from '../testing/parties/bank.ts'
 import { altered, keepCopy, payWith, restoreCopy, returnWith, userKey, writeHome } from '../testing/parties/homes.ts'
@@ -30,7 +31,7 @@ async function setUp(): Promise<{ net: TestNetwork; folder: string; open(recover
     net,
     folder,
     async open(recover = false) {
-      const bank = await Bank.open({ home: openBankHome(folder), recover })
+      const bank = await Bank.open({ extensions: bankExtensions, home: openBankHome(folder), recover })
       toClose.push(bank)
       for (const [name, key] of Object.entries({ alice, bob })) await openAccount(bank, net, 'user', name, 1_000, key)
       return bank
@@ -129,7 +130,7 @@ it('does not wait for each earlier publication again with every order while the 
   const orders = []
   for (let number = firstIssue; number < firstIssue + 10; number++) {
     orders.push(bank.issueFinal({ holder: alice.publicKey, count: 1 }))
-    await eventually(() => expect(submit).toHaveBeenCalledWith('publication', number))
+    await eventually(() => expect(submit).toHaveBeenCalledWith('publication', number, undefined))
   }
   expect(submit.mock.calls.length).toBeLessThan(20)
   net.ledger.release()
@@ -199,11 +200,11 @@ describe('after a stop', () => {
       },
     }
     const home = openBankHome(folder)
-    const first = await Bank.open({ home, database: copied })
+    const first = await Bank.open({ extensions: bankExtensions, home, database: copied })
     await openAccount(first, net, 'user', 'alice', 10, alice)
     const { order, tokens } = await first.issueFinal({ holder: alice.publicKey, count: 4 })
     await first.close()
-    const second = await Bank.open({ home, database: copies[0]!, recover: true })
+    const second = await Bank.open({ extensions: bankExtensions, home, database: copies[0]!, recover: true })
     toClose.push(second)
     expect(second.account(toHex(alice.publicKey)).balance).toBe(6n)
     expect(await second.issueFinal({ holder: alice.publicKey, count: 4, order })).toMatchObject({ tokens })

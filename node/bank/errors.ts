@@ -1,7 +1,7 @@
 // Errors shared by several parts of a bank.
 
 import { MupibError } from '../../proto/errors.ts'
-import { amountText, type Knowledge } from '../common/party/currency.ts'
+import { amountText, type Knowledge } from '../party/currency.ts'
 import type { AccountId } from './accounts/accounts.ts'
 
 export const noAccountError = (account: AccountId): MupibError =>

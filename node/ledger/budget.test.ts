@@ -5,10 +5,10 @@ import { type Digest, zeroDigest } from '../../proto/crypto/hash.ts'
 import { limits } from '../../proto/limits.ts'
 import type { SignedRecord } from '../../proto/records.ts'
 import { recordLeafHash } from '../../proto/verdict.ts'
-import { createMemoryDatabase } from '../common/storage/memory-database.ts'
-import { createStateTree, emptyStateRoot } from '../common/storage/state-tree.ts'
+import { createMemoryDatabase } from '../platform/storage/memory-database.ts'
 import { alter, certificateOf, network, spend, startTime, World } from '../testing/ledger-state.ts'
 import { finalBlockOperations, heldRecordOperations } from '../validator/replica/chain-store.ts'
+import { createStateTree, emptyStateRoot } from '../validator/state/state-tree.ts'
 import { budgetPause, budgetSpent } from './budget.ts'
 
 const dayMs = 86_400_000

@@ -48,7 +48,7 @@ it.each(['authority', 'bank', 'auditor'])('accepts a charter from the %s, which 
   expect(world.run(record)).toMatchObject({ charter: { epoch: 1 }, records: [{ kind: 'charter', refusal: undefined }] })
   expect(epochIn(world.draft)).toEqual({ epoch: 1, rules: 2, sealHeight: 2 })
   expect(present()).toMatchObject({ number: 1, standbys: [{ name: 'new' }], authority: undefined })
-  expect(admission(world.draft, record, { height: 3, time: world.time })).toMatchObject({ repeat: { height: 2 } })
+  expect(admission(world.draft, record, { height: 3, time: world.time })).toBe('repeat')
 })
 
 it('CH6, I14: a charter that is not valid makes its block invalid, and gets no refusal', () => {

@@ -1,7 +1,7 @@
 // Charters in the ledger's state: which epoch and rules are in force, and when a block may end the epoch.
 // CH6 A block with a charter that is not valid (CH1 to CH5, proto/charter/approval.ts) is invalid. A charter never gets
 //     a certified refusal, because that would stop programs that do not know the kind.
-// CH7 A charter reserves its validators' and standbys' names and keys as genesis does, and takes none of a member.
+// CH7 A charter reserves its validators' and observers' names and keys as genesis does, and takes none of a member.
 // CH8 The block that accepts a charter is the seal. Its descendants in the views of the ended epoch are empty.
 // CH9 A program that lacks the rules in force executes no block of their epoch.
 // CH10 A new authority in the annex has a key that no member or node has ever had. After the seal it continues the
@@ -46,7 +46,7 @@ export const epochIn = (state: StateReader): EpochRow => getRow(state, epochRow)
 
 export const rulesIn = (state: StateReader): number => epochIn(state).rules
 
-/** Returns the validators, standbys and governors of the next block. `founding` is epoch 0, from genesis. */
+/** Returns the validators, observers and governors of the next block. `founding` is epoch 0, from genesis. */
 export function presentEpoch(state: StateReader, founding: Epoch): Epoch {
   const charter = getRow(state, charterRow)
   return charter ? epochOfCharter(charter) : founding

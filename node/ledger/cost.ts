@@ -7,7 +7,7 @@ export const blockCost = (validators: number): number => 1_024 + 64 * validators
 
 /** Returns what a record adds with its answer's leaves, its rows and their part of the state tree. */
 export function recordCost(kind: RecordKind, recordBytes: number, answerBytes: number): number {
-  // The state also holds the hashes of a publication and the terms of a channel.
-  const copies = kind === 'publication' || kind === 'channelOpen' ? 2.5 : 1
+  // The state also holds the hashes of a publication, the terms of a channel, and the payments of a batch.
+  const copies = kind === 'publication' || kind === 'channelOpen' ? 2.5 : kind === 'tokenBatch' ? 2 : 1
   return 1_024 + copies * recordBytes + 3 * answerBytes
 }

@@ -4,7 +4,8 @@ import { describe, expect, it, vi } from 'vitest'
 import { zeroDigest } from '../../proto/crypto/hash.ts'
 import { limits } from '../../proto/limits.ts'
 import { PackedPayments } from '../../proto/payment/packed-payments.ts'
-import { type Publication, type RecordKind, type SignedRecord, shareSignature } from '../../proto/records.ts'
+import type { Publication, RecordKind, SignedRecord } from '../../proto/records.ts'
+import { shareSignature } from '../../proto/testing/shared-signature.ts'
 import type { Refusal } from '../../proto/verdict.ts'
 import {
   alter,
@@ -25,8 +26,9 @@ import { admission } from './admission.ts'
 import { blockLimits, executeBlock } from './execute.ts'
 import { checkForm } from './form.ts'
 import { signerKey } from './members.ts'
-import { headOf, listMembers, sequenceOfRecord, sequenceOfSigner, tokenHistory } from './queries.ts'
-import { getRow, ledgerRow, memberRow, putRow, statePrefixes } from './rows.ts'
+import { listMembers, sequenceOfRecord, sequenceOfSigner, tokenHistory } from './queries.ts'
+import { getRow, ledgerRow, memberRow, putRow, recordRow, refusedRow, statePrefixes } from './rows.ts'
+import { headOf } from './sequences.ts'
 
 function start() {
   const world = new World()
@@ -109,9 +111,11 @@ describe('admission', () => {
 
   it('A2: a decided record is a repeat with its place, even after its certificate died', () => {
     const { world, publication } = start()
-    expect(admit(world, publication)).toEqual({ repeat: { height: 1, place: 0, refusal: undefined } })
+    expect(admit(world, publication)).toBe('repeat')
+    const sequence = sequenceOfRecord(world.draft, publication)!
+    expect(getRow(world.draft, recordRow, sequence, 1)).toMatchObject({ height: 1, place: 0 })
     world.run(world.revocation(certificateOf('bank').fingerprint))
-    expect(admit(world, publication)).toMatchObject({ repeat: { height: 1 } })
+    expect(admit(world, publication)).toBe('repeat')
     expect(world.attempt(publication)).toMatchObject({ invalid: expect.stringContaining('answered before') })
   })
 
@@ -119,7 +123,8 @@ describe('admission', () => {
     const { world } = start()
     const wrong = world.publication(1, 'alice', { value: tokenValue + 1n }).signed
     expect(refusalOf(world, wrong)).toBe('token_value')
-    expect(admit(world, wrong)).toEqual({ repeat: { height: 2, place: 0, refusal: 'token_value' } })
+    expect(admit(world, wrong)).toBe('repeat')
+    expect(getRow(world.draft, refusedRow, wrong.digest)).toEqual({ height: 2, place: 0, refusal: 'token_value' })
     expect(world.attempt(wrong)).toHaveProperty('invalid')
   })
 
@@ -492,13 +497,13 @@ describe('queries', () => {
     expect(tokenHistory(world.draft, fingerprint, 2, 0)).toBeUndefined()
   })
 
-  it('tell heads, places and γ', () => {
+  it('tell heads and γ', () => {
     const { world, tokens, publication } = start()
     const { publicKey } = keyOf('alice')
     const block = world.block('alice', [spend('alice', [alter(tokens[0]!)])])
     expect(admit(world, block)).toBe('ready')
     world.run(block)
-    expect(admit(world, block)).toEqual({ repeat: { height: 2, place: 0, refusal: undefined } })
+    expect(admit(world, block)).toBe('repeat')
     const head = (name: string, kind: RecordKind, user?: Uint8Array) => {
       const sequence = sequenceOfSigner(world.draft, certificateOf(name).fingerprint, kind, user)
       return sequence && headOf(world.draft, sequence)

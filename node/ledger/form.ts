@@ -15,6 +15,7 @@ import {
   type Publication,
   packedPayments,
   type SignedRecord,
+  spentTokens,
 } from '../../proto/records.ts'
 import {
   groupBytes,
@@ -24,7 +25,7 @@ import {
   type TokenGroup,
   writeGroup,
 } from '../../proto/token.ts'
-import type { SendersFault } from '../common/runtime/faults.ts'
+import type { SendersFault } from '../platform/runtime/faults.ts'
 
 function fail(code: SendersFault, field: string, message: string, hint: string): never {
   throw new MupibError(code, message, { hint, field })
@@ -42,6 +43,12 @@ export function checkForm(signed: SignedRecord, network: Digest): void {
     fail('too_large', 'record', `a record of ${bytes.length} bytes`, `at most ${limits.recordBytes} bytes`)
   checkKind(record)
   if (hasPayments(signed)) checkTokens(signed.record.groups, packedPayments(signed))
+  if (record.kind !== 'tokenBatch') return
+  for (const block of record.blocks) checkForm(block, network)
+  // So a batch needs no more signature checks than the largest token block (E2).
+  const tokens = spentTokens(signed)
+  if (tokens > limits.blockTokens)
+    fail('too_large', 'tokens', `${tokens} tokens in one batch`, `at most ${limits.blockTokens}`)
 }
 
 function checkKind(record: LedgerRecord): void {
@@ -70,6 +77,7 @@ function checkKind(record: LedgerRecord): void {
     case 'charter':
     // `charterFault` checks a charter's form last, so that only an approved one costs a check of each key.
     case 'revocation':
+    case 'tokenBatch':
     case 'channelClose':
       break
     default:

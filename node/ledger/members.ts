@@ -54,7 +54,7 @@ const authorityMember = 0
 /** The validity of an authority's key, which only a charter ends. */
 const untilReplaced = { notBefore: 0, notAfter: Number.MAX_SAFE_INTEGER } as const
 
-/** Keeps the names and keys of validators and standbys from ever becoming a member's. */
+/** Keeps the names and keys of validators and observers from ever becoming a member's. */
 export function reserveNodes(draft: StateDraft, nodes: readonly NamedKey[]): void {
   for (const { name, publicKey } of nodes) {
     putRow(draft, nameRow, reserved, name)
@@ -117,13 +117,13 @@ function putCertificate(
 }
 
 /** A signer as the state knows it. */
-export interface Signer {
+export interface KnownSigner {
   readonly certificate: CertificateRow
   readonly member: MemberRow
 }
 
 /** Returns the signer with this certificate; undefined if the certificate is unknown at this height. */
-export function signerOf(state: StateReader, fingerprint: Digest, height: number): Signer | undefined {
+export function signerOf(state: StateReader, fingerprint: Digest, height: number): KnownSigner | undefined {
   const certificate = getRow(state, certificateRow, fingerprint)
   if (certificate === undefined || certificate.knownFrom > height) return undefined
   const member = getRow(state, memberRow, certificate.member)
@@ -144,7 +144,7 @@ export function signerKey(
 }
 
 /** Returns whether the certificate is valid now and not revoked, and its member has not ended. */
-export function isAlive({ certificate, member }: Signer, at: Moment): boolean {
+export function isAlive({ certificate, member }: KnownSigner, at: Moment): boolean {
   if (certificate.deadFrom !== 0 && at.height >= certificate.deadFrom) return false
   if (member.endedFrom !== 0 && at.height >= member.endedFrom) return false
   return certificate.notBefore <= at.time && at.time <= certificate.notAfter

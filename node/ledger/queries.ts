@@ -2,8 +2,7 @@
 // last records of sequences.
 import { toHex } from '../../proto/bytes.ts'
 import type { Digest } from '../../proto/crypto/hash.ts'
-import { zeroDigest } from '../../proto/crypto/hash.ts'
-import type { RecordKind, SequenceHead, SignedRecord } from '../../proto/records.ts'
+import type { RecordKind, SignedRecord } from '../../proto/records.ts'
 import { sequenceOf, signingRoles } from './admission.ts'
 import { type Horizon, isPruned, prunedError } from './pruning.ts'
 import { OpenPublication } from './publications.ts'
@@ -19,10 +18,9 @@ import {
   type Sequence,
   type SignedUse,
   segmentTokens,
-  sequenceRow,
   useAt,
 } from './rows.ts'
-import type { StateReader } from './state.ts'
+import type { StateReader, WholeState } from './state.ts'
 
 export interface TokenHistory {
   /** Hash published by the bank. */
@@ -37,7 +35,7 @@ export interface TokenHistory {
  * the store's horizon.
  */
 export function tokenHistory(
-  state: StateReader,
+  state: WholeState,
   bank: Digest,
   publication: number,
   index: number,
@@ -75,13 +73,6 @@ export function listMembers(state: StateReader): KnownMember[] {
     }))
     return { ...member, certificates }
   })
-}
-
-const noHead: SequenceHead = { number: 0, digest: zeroDigest }
-
-/** Returns the last decided record of a sequence; number 0 and zeros if there is none. */
-export function headOf(state: StateReader, sequence: Sequence): SequenceHead {
-  return getRow(state, sequenceRow, sequence) ?? noHead
 }
 
 /** Returns the sequence of a record; undefined if its signer is unknown. */

@@ -4,6 +4,7 @@ import * as fs from 'node:fs'
 import * as os from 'node:os'
 import * as path from 'node:path'
 import { bytesOfHex } from '../../proto/bytes.ts'
+import { newestRules } from '../../proto/charter/charter.ts'
 import { type Digest, sha256Hex } from '../../proto/crypto/hash.ts'
 import { peerIdOf } from '../../proto/crypto/peer-id.ts'
 import {
@@ -15,6 +16,7 @@ import {
 } from '../../proto/genesis.ts'
 import { decodeRecord, type RecordKind } from '../../proto/records.ts'
 import { testGenesis } from '../../proto/testing/fixtures.ts'
+import { decodeRecordVerdict } from '../../proto/verdict.ts'
 import {
   type ClientFrame,
   type ClientMessage,
@@ -22,9 +24,9 @@ import {
   encodeClientFrame,
   type RecordAnswer,
 } from '../../proto/wire/client-messages.ts'
-import { createHost, type Host } from '../common/p2p/host.ts'
-import type { PeerRole } from '../common/p2p/places.ts'
-import { createSessionServer, type Session, type SessionServer } from '../common/p2p/sessions.ts'
+import { createHost, type Host } from '../platform/p2p/host.ts'
+import type { PeerRole } from '../platform/p2p/places.ts'
+import { createSessionServer, type Session, type SessionServer } from '../platform/p2p/sessions.ts'
 import { type NextList, TestLedger } from './scripted-ledger.ts'
 
 /** Seed of `keyOf(name)` in proto/testing/fixtures.ts. */
@@ -116,7 +118,8 @@ class ScriptedValidator implements TestValidator {
 
   #answerTo(digest: Digest): RecordAnswer | undefined {
     const answer = this.#ledger.answers.get(digest)
-    return answer && this.isPruned ? { ...answer, transactionLeaves: [] } : answer
+    const isPruned = answer && this.isPruned && decodeRecordVerdict(answer.recordLeaf).kind !== 'tokenBatch'
+    return isPruned ? { ...answer, transactionLeaves: [] } : answer
   }
 
   #serve(session: Session) {
@@ -126,7 +129,7 @@ class ScriptedValidator implements TestValidator {
     const followOn = (): void => {
       for (const [id, follow] of follows) {
         for (const { digest, kind, height } of this.#ledger.order)
-          if (height >= follow.next && follow.kinds.includes(kind))
+          if (height >= follow.next && follow.kinds.includes(kind === 'tokenBatch' ? 'tokenBlock' : kind))
             send(id, { type: 'answer', answer: this.#answerTo(digest)! })
         follow.next = this.#ledger.height + 1
         send(id, { type: 'followed', height: this.#ledger.height })
@@ -152,6 +155,12 @@ class ScriptedValidator implements TestValidator {
           this.#ledger.take(frame.record)
           const decided = this.#answerTo(digest)
           if (decided && waiting.delete(digest)) reply({ type: 'answer', answer: decided })
+          return
+        }
+        case 'watchRecord': {
+          const decided = this.#answerTo(frame.digest)
+          if (decided) reply({ type: 'answer', answer: decided })
+          else waiting.set(frame.digest, frame.id)
           return
         }
         case 'queryRecord': {
@@ -204,7 +213,7 @@ export interface Founding {
   readonly moreAuditors?: readonly string[]
   readonly timing?: Partial<GenesisTiming>
   readonly limits?: Partial<GenesisLimits>
-  /** The version of the ledger's rules; by default genesis names none, as in the releases. */
+  /** The version of the ledger's rules; by default the newest. With 1 genesis names none, as in the first releases. */
   readonly rules?: number
 }
 
@@ -213,8 +222,8 @@ export interface Founding {
  * `keyOf('auditor')`).
  */
 export async function createTestNetwork(founding: Founding = {}): Promise<TestNetwork> {
-  const { validators: count = 1, moreAuditors, timing, limits, rules } = founding
-  const genesis = await testGenesis(count, moreAuditors, timing, limits, rules)
+  const { validators: count = 1, moreAuditors, timing, limits, rules = newestRules } = founding
+  const genesis = await testGenesis(count, moreAuditors, timing, limits, rules === 1 ? undefined : rules)
   const dir = fs.mkdtempSync(path.join(os.tmpdir(), 'mupib-client-'))
   const genesisFile = path.join(dir, 'genesis.json')
   fs.writeFileSync(genesisFile, genesisToJson(genesis))

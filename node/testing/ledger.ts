@@ -10,7 +10,7 @@ import { type Publication, type SignedRecord, signRecord } from '../../proto/rec
 import { certify, keyOf } from '../../proto/testing/fixtures.ts'
 import { firstViewOf } from '../../proto/views.ts'
 import type { FetchRequest, FetchResponse } from '../../proto/wire/validator-messages.ts'
-import { createMemoryDatabase, type MemoryDatabase } from '../common/storage/memory-database.ts'
+import { createMemoryDatabase, type MemoryDatabase } from '../platform/storage/memory-database.ts'
 import { type Home, readHome } from '../validator/home.ts'
 import { Mempool } from '../validator/mempool/mempool.ts'
 import { heldRecordOperations } from '../validator/replica/chain-store.ts'
@@ -24,7 +24,7 @@ export class TestLedger {
   readonly mempool = new Mempool()
   readonly executor: Executor
   readonly proposer: Proposer
-  /** Records that the proposer takes for not rehearsed. */
+  /** Records that the proposer takes for not pre-executed. */
   readonly deferred = new Set<Digest>()
   readonly #database: MemoryDatabase
   #head: { readonly block: Block; readonly outcome: Digest }

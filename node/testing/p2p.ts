@@ -2,8 +2,14 @@
 
 import { onTestFinished } from 'vitest'
 import { signingKeyFromSeed } from '../../proto/crypto/keys.ts'
-import { createHost, type Host, type HostOptions, type NetworkEvent, peerIdFromPublicKey } from '../common/p2p/host.ts'
-import type { PeerRole } from '../common/p2p/places.ts'
+import {
+  createHost,
+  type Host,
+  type HostOptions,
+  type NetworkEvent,
+  peerIdFromPublicKey,
+} from '../platform/p2p/host.ts'
+import type { PeerRole } from '../platform/p2p/places.ts'
 
 /** The Ed25519 seed with which a test's host number runs. */
 export function seedOf(number: number): Uint8Array {

@@ -24,12 +24,12 @@ import {
   type FetchRequest,
   type FetchResponse,
 } from '../../proto/wire/validator-messages.ts'
-import { createGossip, type Gossip } from '../common/p2p/gossip.ts'
-import type { Host } from '../common/p2p/host.ts'
-import { createLinks, type Links } from '../common/p2p/links.ts'
-import { createRedialer, type Redialer } from '../common/p2p/redial.ts'
-import { createRequests, type Requests } from '../common/p2p/requests.ts'
-import { type ClientSession, openSession } from '../common/p2p/sessions.ts'
+import type { Host } from '../platform/p2p/host.ts'
+import { createRedialer, type Redialer } from '../platform/p2p/redial.ts'
+import { type ClientSession, openSession } from '../platform/p2p/sessions.ts'
+import { createGossip, type Gossip } from '../validator/network/gossip.ts'
+import { createLinks, type Links } from '../validator/network/links.ts'
+import { createRequests, type Requests } from '../validator/network/requests.ts'
 import { topics } from '../validator/sync/announcements.ts'
 import type { RunningValidator } from '../validator/validator.ts'
 import { keyOf, type TestNetwork } from './network.ts'
@@ -245,7 +245,7 @@ export class EvilValidator {
     return this.links.send(to.peerId, frame instanceof Uint8Array ? frame : encodeConsensusFrame(frame))
   }
 
-  tellAll(frame: ConsensusFrame): void {
+  sendToAll(frame: ConsensusFrame): void {
     this.links.broadcast(encodeConsensusFrame(frame))
   }
 

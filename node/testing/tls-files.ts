@@ -1,7 +1,7 @@
 // Self-signed TLS certificates, made by openssl.
 import { execFileSync } from 'node:child_process'
 import { join } from 'node:path'
-import type { TlsFiles } from '../common/http/tls.ts'
+import type { TlsFiles } from '../platform/http/tls.ts'
 
 /** Writes NAME.pem and NAME.key for 127.0.0.1 into a folder. `algorithm` is as for `openssl req -newkey`. */
 export function writeTlsFiles(folder: string, name: string, { algorithm = 'ed25519', days = 30 } = {}): TlsFiles {

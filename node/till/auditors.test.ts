@@ -5,8 +5,8 @@ import type { AddressInfo } from 'node:net'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { toHex } from '../../proto/bytes.ts'
 import { zeroDigest } from '../../proto/crypto/hash.ts'
-import { CertificateChecks } from '../common/http/identity.ts'
-import * as machine from '../common/runtime/connections-max.ts'
+import { CertificateChecks } from '../platform/http/identity.ts'
+import * as machine from '../platform/runtime/connections-max.ts'
 import { numbered } from '../testing/p2p.ts'
 import { PartyWorld } from '../testing/parties/party-world.ts'
 import { until } from '../testing/waiting.ts'
@@ -21,7 +21,7 @@ it('gets an answer to each kind of request while it shows the newest authorizati
   const wallet = await world.wallet('alice', 1)
   await wallet.withdraw(1)
   const { entry } = await wallet.pay({ vendor: 'kiosk', item: 'newspaper', price: 1n })
-  const { home, store, signal } = till.forCalls
+  const { home, store, signal } = till.parts
   expect(store.newestOf('auditor')).toBeDefined()
 
   const auditors = new Auditors(home, 1, store, new CertificateChecks(home.roots), signal)

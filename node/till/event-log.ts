@@ -8,9 +8,9 @@ import { randomBytes } from 'node:crypto'
 import { Reader, toHex, Writer } from '../../proto/bytes.ts'
 import type { Digest } from '../../proto/crypto/hash.ts'
 import { MupibError } from '../../proto/errors.ts'
-import { lastWhere } from '../common/party/journal/entries.ts'
-import { type Codec, column, table } from '../common/party/table.ts'
-import type { Database, WriteOp } from '../common/storage/database.ts'
+import { lastWhere } from '../party/journal/entries.ts'
+import { type Codec, column, table } from '../party/table.ts'
+import type { Database, WriteOp } from '../platform/storage/database.ts'
 
 export interface StoredEvent {
   readonly payment: Digest

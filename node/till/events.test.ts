@@ -1,14 +1,14 @@
 import * as fs from 'node:fs'
 import { afterAll, beforeAll, expect, it, vi } from 'vitest'
 import { run } from '../../cli/testing/in-process.ts'
+import { eventsOfRunning } from '../../cli/till/follow.ts'
 import { bytesOfHex } from '../../proto/bytes.ts'
-import { writeRunFile } from '../common/runtime/run-file.ts'
-import { openLevelDatabase } from '../common/storage/level-database.ts'
-import { publicTill } from '../paywall/open-till.ts'
+import { publicTill } from '../extensions/paywall/seller/open-till.ts'
+import { writeRunFile } from '../platform/runtime/run-file.ts'
+import { openLevelDatabase } from '../platform/storage/level-database.ts'
 import { openAccount } from '../testing/parties/bank.ts'
 import { PartyWorld } from '../testing/parties/party-world.ts'
 import { until } from '../testing/waiting.ts'
-import { eventsOfRunning } from './follow.ts'
 import { saleToJson } from './json.ts'
 import { VendorStore } from './store.ts'
 
@@ -52,7 +52,7 @@ async function openShop(name: string) {
 
 it('numbers sales and refunds, and gives them from any number or cursor, also to a follower', async () => {
   const shop = await openShop('kiosk')
-  const [till, followed, following] = [await publicTill(shop.served.till), [], new AbortController()]
+  const [till, followed, following] = [await publicTill(shop.served), [], new AbortController()]
   const follower = (async () => {
     for await (const event of till.events({ follow: true, signal: following.signal })) followed.push(event)
   })()
@@ -107,7 +107,7 @@ it('refuses a cursor that a restored or lost store lacks, even once the number i
   expect(await shop.events('--after', kept.cursor)).toMatchObject([{ event: 2, item: 'new' }])
   await shop.restart(store => fs.rmSync(store, { recursive: true }))
   await shop.buy('kept', 1n)
-  const reader = (await publicTill(shop.served.till)).events({ after: kept.cursor })[Symbol.asyncIterator]()
+  const reader = (await publicTill(shop.served)).events({ after: kept.cursor })[Symbol.asyncIterator]()
   await expect(reader.next()).rejects.toMatchObject({ code: 'unknown_cursor' })
 })
 

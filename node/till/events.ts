@@ -2,7 +2,7 @@
 
 import { setTimeout as pause } from 'node:timers/promises'
 import { isoTime } from '../../proto/time.ts'
-import { inTurns } from '../common/runtime/timers.ts'
+import { inTurns } from '../platform/runtime/timers.ts'
 import type { EventsStart } from './event-log.ts'
 import { saleToJson } from './json.ts'
 import type { VendorStore } from './store.ts'

@@ -1,9 +1,9 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
+import { openVendorHome } from '../extensions/till.ts'
 import { createTestNetwork } from '../testing/client.ts'
 import { writePartyHome } from '../testing/parties/party-world.ts'
-import { openVendorHome } from './home.ts'
 
 it("a price list takes minor units, and amounts in the network's currency only", async () => {
   const net = await createTestNetwork()

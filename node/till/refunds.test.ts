@@ -1,16 +1,16 @@
 import Fastify from 'fastify'
 import { afterAll, beforeAll, expect, it, vi } from 'vitest'
+import { refundSale } from '../../cli/till/operations.ts'
 import { toHex } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { booksCalls } from '../bank/api/operations.ts'
-import { serviceNamed } from '../common/party/services.ts'
-import { publicTill } from '../paywall/open-till.ts'
+import { publicTill } from '../extensions/paywall/seller/open-till.ts'
+import { serviceNamed } from '../party/services.ts'
 import { openAccount } from '../testing/parties/bank.ts'
 import { returnWith } from '../testing/parties/homes.ts'
 import { PartyWorld, type ServedTill } from '../testing/parties/party-world.ts'
 import type { WalletCore } from '../wallet/wallet.ts'
 import { evidenceToJson } from './json.ts'
-import { refundSale } from './operations.ts'
 
 let world: PartyWorld
 let kiosk: ServedTill
@@ -31,7 +31,7 @@ async function buy(price: bigint): Promise<string> {
 }
 
 it('refunds a sale on credit in parts, each once and never beyond its price, and keeps them in its history', async () => {
-  const [payment, till] = [await buy(5n), await publicTill(kiosk.till)]
+  const [payment, till] = [await buy(5n), await publicTill(kiosk)]
   const part = { amount: 2, reference: 'cold' }
   expect(await till.refund(payment, part)).toEqual({ state: 'refunded', payment, ...part, refunded: 2 })
   expect(await till.refund(payment, part)).toMatchObject({ state: 'repeated', refunded: 2 })

@@ -14,10 +14,12 @@ import {
   refundsFromJson,
   refundsPerPage,
 } from '../../proto/payment/refund.ts'
-import { longPollLimitMs, silentMs } from '../common/http/client.ts'
-import { isOutcomeUnknown, toMupibError } from '../common/runtime/errors.ts'
-import { KeyedMutex } from '../common/runtime/mutex.ts'
-import { atMost } from '../common/runtime/timers.ts'
+import { auditorRequests } from '../party/requests/auditor.ts'
+import { bankRequests } from '../party/requests/bank.ts'
+import { longPollLimitMs, silentMs } from '../platform/http/client.ts'
+import { isOutcomeUnknown, toMupibError } from '../platform/runtime/errors.ts'
+import { KeyedMutex } from '../platform/runtime/mutex.ts'
+import { atMost } from '../platform/runtime/timers.ts'
 import { callerTo } from './bank.ts'
 import { isOpen } from './rules.ts'
 import type { TillContext } from './sales.ts'
@@ -104,7 +106,7 @@ export class Refunds {
     const { home, signal } = this.#till
     const bank = callerTo(home, 'bank', home.own.bank, { signal, limitMs: silentMs, replyBytesMax: pageBytesMax })
     for (let isFull = true; isFull;) {
-      const page = refundsFromJson(await bank('GET', `/refunds?after=${this.#listedUpTo}`))
+      const page = refundsFromJson(await bank(bankRequests.refunds({ after: this.#listedUpTo })))
       for (const refund of page) await this.#ofSale.run(refund.payment, () => this.#noteIfNew(refund))
       const last = page.at(-1)?.entry ?? 0
       isFull = page.length === refundsPerPage && last > this.#listedUpTo
@@ -131,14 +133,14 @@ export class Refunds {
     const auditor = callerTo(home, 'auditor', order.payment.auditor, { signal, limitMs: longPollLimitMs })
     for (let attempt = 1; ; attempt++) {
       try {
-        return refundResultFromJson(await bank('POST', '/refunds', refundOrderToJson(order)))
+        return refundResultFromJson(await bank(bankRequests.refund({ body: refundOrderToJson(order) })))
       } catch (error) {
         if (toMupibError(error).code !== 'too_early' || attempt === redemption.attempts) throw error
       }
       if (attempt > 1) await pause(redemption.pauseMs)
       else {
         // A payment on credit may wait in its auditor's queue for weeks. If the auditor does not help, the bank's error stands.
-        const verified = await auditor('POST', `/payments/${digest}/verify`, {}).catch(() => {})
+        const verified = await auditor(auditorRequests.verify({ digest, body: {} })).catch(() => {})
         if (Object(verified).isInvalid === true) throw invalidTokensError(digest)
       }
     }

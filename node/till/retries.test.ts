@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest'
-import { Retries } from './retries.ts'
+import { SaleRetries } from './retries.ts'
 
 const failed = { state: 'presented', reason: 'unreachable' } as const
 const told = { state: 'waiting', reason: '' } as const
 
 it('one user is asked about one payment at a time, and holds up nobody else', async () => {
-  const retries = new Retries(new AbortController().signal)
+  const retries = new SaleRetries(new AbortController().signal)
   const running = new Map<string, number>()
   const ask = (user: string) => async () => {
     const now = (running.get(user) ?? 0) + 1

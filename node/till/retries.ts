@@ -1,8 +1,8 @@
 // Schedules a till's retries after an auditor was unreachable or gave no answer. Each user's payments are retried one
 // after another, with growing pauses while they fail. So a user costs the till and the auditor one request at a time,
 // however many payments the user has sent.
-import { type Backoff, createBackoff } from '../common/runtime/backoff.ts'
-import { KeyedMutex } from '../common/runtime/mutex.ts'
+import { type Backoff, createBackoff } from '../platform/runtime/backoff.ts'
+import { KeyedMutex } from '../platform/runtime/mutex.ts'
 import { isOpen } from './rules.ts'
 import type { SaleStatus } from './store.ts'
 
@@ -11,7 +11,7 @@ type Asked = Pick<SaleStatus, 'state' | 'reason'>
 /** Pauses between questions about a payment, in milliseconds. */
 export const pauses = { firstMs: 200, capMs: 5_000 }
 
-export class Retries {
+export class SaleRetries {
   readonly #turns = new KeyedMutex<string>()
   /** Back-off of users whose last request failed. */
   readonly #backoffs = new Map<string, Backoff>()

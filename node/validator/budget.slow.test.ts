@@ -89,21 +89,25 @@ it('a client whose record spends its budget has the next one decided as soon as 
 })
 
 it.each([
-  [defaultLimits.clientBytesPerDay, 'take', 1, true],
-  [defaultLimits.clientBytesPerDay, 'take', 2, false],
-  [defaultLimits.clientBytesPerDay, 'takeProposed', 1, false],
-  [10 * limits.poolBytesPerClient, 'take', 1, false],
+  [defaultLimits.clientBytesPerDay, 'take', 'claim', true],
+  [defaultLimits.clientBytesPerDay, 'take', 'publication', false],
+  [defaultLimits.clientBytesPerDay, 'takeProposed', 'claim', false],
+  [10 * limits.poolBytesPerClient, 'take', 'claim', false],
 ] as const)(
-  'with a budget of %i, %s gives a publication of %i its space for good: %s',
-  async (clientBytesPerDay, way, tokens, isLasting) => {
+  'with a budget of %i, %s gives a %s its space for good: %s',
+  async (clientBytesPerDay, way, kind, isLasting) => {
     const content = await genesisContent(4)
     const ledger = await TestLedger.open(createGenesis({ ...content, limits: { ...defaultLimits, clientBytesPerDay } }))
     const { home, executor, mempool } = ledger
-    const ports = { write: vi.fn(), forget: vi.fn(), push: vi.fn(), blocks: vi.fn(), failed: vi.fn() }
-    const { bytes, digest } = ledger.publication(tokens)
+    const ports = { writeLater: vi.fn(), writeNow: vi.fn(), push: vi.fn(), blocks: vi.fn(), failed: vi.fn() }
+    const publication = ledger.publication(1)
+    const heading = { network: home.network, signer: publication.record.signer, ...unnumbered }
+    const claim = { kind: 'channelClose', channel: zeroDigest, nonce: 1, claim: { form: 'settle' } } as const
+    const { bytes, digest } =
+      kind === 'claim' ? signRecord<ChannelClose>({ ...heading, ...claim }, keyOf('bank')) : publication
     executor.execute(createBlock(home.tip.block.header, [digest]))
     new Admission({ ...home, executor, mempool, now: Date.now, leads: () => true, ...ports })[way](bytes)
-    expect(ports.write.mock.calls[0]![0][0]).toMatchObject({ value: bytes, isLasting })
+    expect(ports.writeLater.mock.calls[0]![0][0]).toMatchObject({ value: bytes, isLasting })
   },
 )
 

@@ -2,7 +2,7 @@ import * as fs from 'node:fs'
 import * as os from 'node:os'
 import * as path from 'node:path'
 import { afterAll, expect, it } from 'vitest'
-import { readIdentity, readPeers } from '../common/runtime/network-files.ts'
+import { readIdentity, readPeers } from '../platform/runtime/network-files.ts'
 import { readValidatorConfig } from './config.ts'
 
 const dir = fs.mkdtempSync(path.join(os.tmpdir(), 'mupib-config-'))

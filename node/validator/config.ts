@@ -5,29 +5,29 @@ import { bytesEqual } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { FieldReader } from '../../proto/field-reader.ts'
 import type { Genesis } from '../../proto/genesis.ts'
-import { fail, type Identity, parseJson, readIdentity, readTextFile } from '../common/runtime/network-files.ts'
-import { runFileOf } from '../common/runtime/run-file.ts'
-import { name, oneOf, port, text } from '../common/runtime/settings/readers.ts'
-import { ledgerSettings, partySettings, serviceSettings, tls } from '../common/runtime/settings/shared.ts'
+import { fail, parseJson, readIdentity, readTextFile, type SeededKey } from '../platform/runtime/network-files.ts'
+import { runFileOf } from '../platform/runtime/run-file.ts'
+import { name, oneOf, port, text } from '../platform/runtime/settings/readers.ts'
+import { ledgerSettings, partySettings, serviceSettings, tls } from '../platform/runtime/settings/shared.ts'
 import {
   byDefault,
   notNull,
   optional,
-  type Reader,
   readAll,
   readTable,
   required,
+  type SettingReader,
   type Values,
   within,
-} from '../common/runtime/settings/table.ts'
+} from '../platform/runtime/settings/table.ts'
 import type { OwnKeys } from './roster.ts'
 
 const logLevels = ['debug', 'info', 'warn', 'error', 'silent'] as const
 export type LogLevel = (typeof logLevels)[number]
 
-const absolutePath: Reader<string> = (config, key, { file }) => resolve(dirname(file), config.text(key))
+const absolutePath: SettingReader<string> = (config, key, { file }) => resolve(dirname(file), config.text(key))
 
-const readAddresses: Reader<readonly string[]> = (config, key) => {
+const readAddresses: SettingReader<readonly string[]> = (config, key) => {
   const wanted = 'a list of multiaddrs, e.g. ["/ip4/127.0.0.1/tcp/0"]'
   return Array.isArray(config.raw(key)) ? config.texts(key, Number.MAX_SAFE_INTEGER, wanted) : config.fail(key, wanted)
 }
@@ -72,7 +72,7 @@ export function readValidatorConfig(file: string): ValidatorConfig {
 export function readOwnKeys(
   { key, nextKey, name }: ValidatorConfig,
   genesis: Genesis,
-): OwnKeys & { readonly all: readonly Identity[] } {
+): OwnKeys & { readonly all: readonly SeededKey[] } {
   const all = [key, ...(nextKey === undefined ? [] : [nextKey])].map(file => readIdentity(file))
   const isFounder = genesis.validators.some(({ publicKey }) => bytesEqual(publicKey, all[0]!.key.publicKey))
   if (!isFounder && name === undefined)

@@ -10,8 +10,8 @@ import { keyOf, TestNetwork } from '../testing/network.ts'
 import { RawClient } from '../testing/peers.ts'
 import { Hand } from '../testing/records.ts'
 import { eventually, until } from '../testing/waiting.ts'
+import { Transport } from './network/transport.ts'
 import { ConsensusLoop } from './replica/consensus-loop.ts'
-import { Transport } from './transport.ts'
 
 async function network(validators = 4, timing = {}) {
   const net = await TestNetwork.create({ validators, timing })
@@ -56,7 +56,7 @@ async function network(validators = 4, timing = {}) {
 
 const names = (...nodes: number[]) => nodes.map(node => `v${node}`)
 
-it('a newcomer waits, follows as a standby, and then takes the place of a validator, which retires', async () => {
+it('a newcomer waits, follows as an observer, and then takes the place of a validator, which retires', async () => {
   const { net, decide, shows, agree, stop } = await network()
   net.addNode(4)
   await net.start(0, 1, 2, 3, 4)
@@ -92,14 +92,14 @@ it('a node that only the peers file names gets no block, and is cut off once the
   expect(net.validator(1).status()).toMatchObject({ height: 0, pendingRecords: 0 })
 })
 
-it('a standby does not count toward a quorum', async () => {
+it('an observer does not count toward a quorum', async () => {
   const { net, shows, stop } = await network(2)
   net.addNode(2)
   await net.start(0, 1, 2)
   await changeValidators(net, { standbys: ['v2'] })
   await shows([2], { state: 'standby' })
   await stop(1)
-  await shows([0], { state: 'stalled', reason: '1 of 2 validators are up; 2 are needed' })
+  await shows([0], { state: 'stalled', reason: 'it hears 1 of 2 validators, itself included; 2 are needed' })
 })
 
 it('hands over to a disjoint list, which a straggler and a retired validator find after two epochs', async () => {
@@ -157,7 +157,7 @@ it('a node that has lost its store replays the epochs in which it was the only v
   await shows([0], { state: 'standby', epoch: 2 })
   await agree([1, 0], 2)
 
-  // The only validator does not depend on its standby.
+  // The only validator does not depend on its observer.
   await stop(0, 1)
   await net.start(1)
   await shows([1], { state: 'voting' })

@@ -103,11 +103,17 @@ async function untilItLeads(setting: Setting) {
     const { view } = setting.honest[0]!.status()
     if (Number(view) % 4 !== 3) {
       // A silent leader is skipped, so if a slow machine made it miss one turn, it would not get another.
-      evil.tellAll(evil.vote(nullifyOf(Number(view))))
+      evil.sendToAll(evil.vote(nullifyOf(Number(view))))
       continue
     }
     const { block, certificate } = await tipOf(setting)
-    if (block.header.view === Number(view) - 1) return { view: Number(view), block, certificate }
+    // On a slow machine it may have been penalised. The others are then about to skip this view, and would execute no proposal.
+    const isAwaited = setting.honest.every(validator => {
+      const status = validator.status() as { view: number; nullified: string[]; skippedLeaders: { name: string }[] }
+      const isSkipped = status.skippedLeaders.some(({ name }) => name === 'v3')
+      return status.view === view && !isSkipped && status.nullified.length === 0
+    })
+    if (isAwaited && block.header.view === Number(view) - 1) return { view: Number(view), block, certificate }
   }
 }
 
@@ -171,8 +177,8 @@ describe('frames on a link', () => {
     for (let count = 0; count < 4; count++) await decide()
     for (const { from, frame } of [...evil.heard])
       for (const validator of honest) if (validator.peerId !== from) evil.send(validator, frame)
-    for (const view of [1, 2, 1_000_000, Number.MAX_SAFE_INTEGER]) evil.tellAll(evil.vote(nullifyOf(view)))
-    for (let count = 0; count < 2_000; count++) evil.tellAll(evil.vote(nullifyOf(1_000_000 + count)))
+    for (const view of [1, 2, 1_000_000, Number.MAX_SAFE_INTEGER]) evil.sendToAll(evil.vote(nullifyOf(view)))
+    for (let count = 0; count < 2_000; count++) evil.sendToAll(evil.vote(nullifyOf(1_000_000 + count)))
     await decide()
     for (const validator of honest) {
       expect(validator.status().equivocations).toBe(0)
@@ -240,7 +246,7 @@ describe('proposals', () => {
       const { height } = block.header
       const header = { network: net.network, height: height + 1, view, parent: block.digest }
       const whole = { ...header, parentOutcome: certificate.outcome, time: Date.now() }
-      evil.tellAll(evil.proposal(make(whole, block.records), { parentCertificate: certificate }))
+      evil.sendToAll(evil.proposal(make(whole, block.records), { parentCertificate: certificate }))
       expect(await decide(), name).toBeGreaterThan(height)
     }
     for (const validator of honest) expect(validator.status().state).toBe('voting')
@@ -255,13 +261,13 @@ describe('proposals', () => {
       const header = { network: net.network, height: height + 1, view, parent: block.digest }
       const whole = { ...header, parentOutcome: certificate.outcome }
       for (let count = 0; count < 200; count++)
-        evil.tellAll(evil.proposal(createBlock({ ...whole, time: block.header.time + 1 + count }, [])))
+        evil.sendToAll(evil.proposal(createBlock({ ...whole, time: block.header.time + 1 + count }, [])))
       await decide()
     }
     const tip = await tipOf(setting)
     for (let view = tip.block.header.view + 1; view < tip.block.header.view + 120; view++)
       for (const digest of ['ab'.repeat(32), 'cd'.repeat(32)])
-        evil.tellAll(evil.vote({ kind: 'notarize', view, digest, outcome: digest }))
+        evil.sendToAll(evil.vote({ kind: 'notarize', view, digest, outcome: digest }))
     await decide()
     for (const index of [0, 1, 2]) {
       const evidence = await net.get<{ guilty: string; type: string }[]>(index, '/evidence')
@@ -311,7 +317,7 @@ describe('records that only a proposal brings', () => {
     const { signed } = new Hand(net, 'mallory-bank').publication(1, 'ann')
     const height = await propose(setting, [signed], sha256Hex(noise(9)))
     await net.pending(1, [0, 1, 2])
-    evil.tellAll({ type: 'announcement', digests: [signed.digest] })
+    evil.sendToAll({ type: 'announcement', digests: [signed.digest] })
     await net.reach(height)
     expect((await tipOf(setting)).block.records).toEqual([signed.digest])
   })
@@ -341,7 +347,7 @@ describe('records that only a proposal brings', () => {
     const view = Number(honest[0]!.status().view)
     const far = { network: net.network, height: 1_000, view: view - (view % 4) + 103, time: Date.now() }
     const keeper = createBlock({ ...far, parent: record!.digest, parentOutcome: record!.digest }, [record!.digest])
-    evil.tellAll(evil.proposal(keeper))
+    evil.sendToAll(evil.proposal(keeper))
     await decide()
     await net.pending(0, [0, 1, 2])
   })
@@ -352,7 +358,7 @@ describe('records that only a proposal brings', () => {
     const records = recordsOf(net, 40)
     await propose(setting, records)
     const fitting = Math.floor(limits.proposalBytes / records[0]!.bytes.length)
-    await net.status(0, ({ pendingRecords }) => Number(pendingRecords) > fitting)
+    await until(() => Number(net.validator(0).status().pendingRecords) > fitting)
     expect(net.validator(0).status().pendingRecords).toBe(fitting + 1)
     // nobody voted for the block, so a store that starts again does not know it
     await net.stopValidator(0)
@@ -369,7 +375,7 @@ describe('announcements and gossip', () => {
     const { evil, decide, net } = setting
     const digests = Array.from({ length: limits.announceDigests }, (_, index) => sha256Hex(noise(8, index)))
     evil.answer = () => 'silence'
-    for (let count = 0; count < 50; count++) evil.tellAll({ type: 'announcement', digests })
+    for (let count = 0; count < 50; count++) evil.sendToAll({ type: 'announcement', digests })
     await decide()
     await until(() => evil.asked.length > 0)
     // a few requests by each validator, however often the record was announced
@@ -390,7 +396,7 @@ describe('announcements and gossip', () => {
     let count = 0
     const tolerant = evil.toleratedBy()
     while (tolerant.size > 0) {
-      evil.tellAll({ type: 'announcement', digests: [sha256Hex(noise(9, count++))] })
+      evil.sendToAll({ type: 'announcement', digests: [sha256Hex(noise(9, count++))] })
       await new Promise(resolve => setImmediate(resolve))
     }
     await decide()

@@ -2,10 +2,10 @@
 // because every connection asks.
 
 import { peerIdOf } from '../../proto/crypto/peer-id.ts'
-import type { PeerRole } from '../common/p2p/places.ts'
 import { authorityKey } from '../ledger/members.ts'
 import { listMembers } from '../ledger/queries.ts'
 import type { StateReader } from '../ledger/state.ts'
+import type { PeerRole } from '../platform/p2p/places.ts'
 
 interface Entry {
   readonly role: PeerRole

@@ -38,8 +38,11 @@ export interface OwnKeys {
   readonly name?: string | undefined
 }
 
-/** A `newcomer` was never listed. A node that is no longer listed is `leaving` during the handover, and then `retired`. */
-export type Standing = 'validator' | 'standby' | 'newcomer' | 'leaving' | 'retired'
+/**
+ * What this node is, in the words of its status and its log. A `standby` is an observer, and a `newcomer` was never
+ * listed. A node that is no longer listed is `leaving` during the handover, and then `retired`.
+ */
+export type NodeStanding = 'validator' | 'standby' | 'newcomer' | 'leaving' | 'retired'
 
 /** An epoch's entry for this node, with the key for it. */
 interface Listing extends GenesisValidator {
@@ -128,14 +131,14 @@ export class Roster {
     return peerIdOf(this.networkKey.publicKey)
   }
 
-  /** Its index among the validators. If it is none of them, their number, which makes its core a standby. */
+  /** Its index among the validators. If it is none of them, their number, which makes its core an observer. */
   get self(): number {
     const { keys } = this.#epoch
     const index = keys.findIndex(key => bytesEqual(key, this.key.publicKey))
     return index < 0 ? keys.length : index
   }
 
-  get standing(): Standing {
+  get standing(): NodeStanding {
     const { number, validators } = this.#epoch
     const last = this.#listings.at(-1)?.epoch
     if (last === undefined) return 'newcomer'
@@ -168,7 +171,7 @@ export class Roster {
     return this.#listed.get(peerId)?.epoch
   }
 
-  /** Returns whether a peer is a validator or standby of this epoch or, during the handover, of the one before. */
+  /** Returns whether a peer is a validator or observer of this epoch or, during the handover, of the one before. */
   isFellow(peer: number): boolean {
     const last = this.lastEpochOf(this.peerIdOf(peer))
     return last !== undefined && last >= this.#epoch.number - Number(this.#isHandover)

@@ -7,7 +7,8 @@ import { sodium } from '../../proto/crypto/sodium.ts'
 import { validatorKeys } from '../../proto/genesis.ts'
 import { verifyBlock } from '../../proto/proof.ts'
 import type { SignedRecord } from '../../proto/records.ts'
-import { events, TestNetwork } from '../testing/network.ts'
+import { shareSignature } from '../../proto/testing/shared-signature.ts'
+import { events, keyOf, TestNetwork } from '../testing/network.ts'
 import { RawClient } from '../testing/peers.ts'
 import { alter, Hand, issue } from '../testing/records.ts'
 import { until } from '../testing/waiting.ts'
@@ -101,7 +102,20 @@ describe('records', () => {
     expect((await bank.lookUp(signed.digest))?.answer.recordLeaf).toEqual(first.answer.recordLeaf)
   })
 
-  it('R10: that are submitted together share a signature, which each validator checks once', async () => {
+  it('P11: are answered to a client that names only their digest, before or after they are decided', async () => {
+    const { signed } = issuer.publication(1, 'ann')
+    const watcher = await session('mallory-bank', 3)
+    const watch = (id: number) => watcher.send({ id, type: 'watchRecord', digest: signed.digest })
+    const leaves = () => watcher.of('answer').flatMap(({ id, answer }) => (id > 900 ? [answer.recordLeaf] : []))
+    watch(901)
+    const { answer } = await (await net.client('bank')).submit(signed, 'v0')
+    await until(() => leaves().length === 1)
+    watch(902)
+    await until(() => leaves().length === 2)
+    expect(leaves()).toEqual([answer.recordLeaf, answer.recordLeaf])
+  })
+
+  it('R10: may share a signature, which each validator checks once', async () => {
     const collector = new Hand(net, 'auditor')
     const { signed, tokens } = issuer.publication(20, 'ida')
     await (await net.client('bank')).submit(signed)
@@ -116,7 +130,7 @@ describe('records', () => {
       messages.push(Buffer.from(message).toString('latin1'))
       return real(signature, message, key)
     })
-    const answers = await Promise.all(blocks.map(block => auditor.submit(block)))
+    const answers = await Promise.all(shareSignature(blocks, keyOf(collector.name)).map(block => auditor.submit(block)))
     await net.reach(Math.max(...answers.map(({ height }) => height)))
     verify.mockRestore()
     const checksOf = (domain: Domain) => messages.filter(message => message.startsWith(`${domains[domain]}\0`)).length

@@ -1,6 +1,7 @@
 // Chooses the tokens for a payment (U2). Each value is a multiple of the smaller ones, so taking the largest first finds
 // an exact sum whenever there is one, and with the fewest tokens.
 import { MupibError } from '../../proto/errors.ts'
+import { counted } from '../../proto/formatting.ts'
 import { limits } from '../../proto/limits.ts'
 import { isDenomination } from '../../proto/payment/denominations.ts'
 import { byAge, type OwnToken, worthOf } from './rules.ts'
@@ -37,7 +38,8 @@ export function chooseTokens(
   if (left > 0n) {
     const free = worthOf(values.flatMap(value => byValue.get(value)!))
     if (free >= price) throw new MupibError('no_change', `the wallet's tokens do not add up to exactly ${shown(price)}`)
-    if (isBaseOnly) throw shortOf(`${price / base} tokens are needed and ${free / base} are free`, unfit)
+    if (isBaseOnly)
+      throw shortOf(`${counted(price / base, 'token is', 'tokens are')} needed and ${free / base} are free`, unfit)
     throw shortOf(`the price is ${shown(price)}, and the free tokens are worth ${shown(free)}`, unfit)
   }
   const count = counts.reduce((sum, each) => sum + each)

@@ -1,8 +1,8 @@
 // Two copies of one wallet's folder, both in use.
 import { cpSync } from 'node:fs'
 import { expect, it, onTestFinished } from 'vitest'
-import { openWallet } from './http/open-wallet.ts'
-import { Market } from './http/testing/market.ts'
+import { openWallet } from '../extensions/paywall/buyer/open-wallet.ts'
+import { Market } from '../extensions/paywall/buyer/testing/market.ts'
 
 it('one call of a copy fails and names the remedy; with topUp the copy then withdraws its own tokens (U6)', async () => {
   const market = await Market.start()

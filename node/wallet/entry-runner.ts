@@ -1,11 +1,11 @@
 // Lets one call at a time work on an entry of the journal, and turns a failure into an outcome.
 import type { MupibError } from '../../proto/errors.ts'
-import { toMupibError } from '../common/runtime/errors.ts'
-import type { Entry } from './entries.ts'
+import { toMupibError } from '../platform/runtime/errors.ts'
+import type { WalletEntry } from './entries.ts'
 import type { WalletState } from './state.ts'
 
 /** An entry after an attempt, and the problem that stopped it, if any. */
-export interface Outcome<T extends Entry = Entry> {
+export interface Outcome<T extends WalletEntry = WalletEntry> {
   readonly entry: T
   readonly problem: MupibError | undefined
   /** The entry is an order that can never be filled, so the wallet has dropped it. */
@@ -25,7 +25,7 @@ export class EntryRunner {
    * Does `work` on an entry. If another call is already working on it, returns that call's outcome instead. Never
    * throws: after a failure, the outcome has the problem and the entry as far as it came.
    */
-  run<T extends Entry>(entry: T, work: () => Promise<T>): Promise<Outcome<T>> {
+  run<T extends WalletEntry>(entry: T, work: () => Promise<T>): Promise<Outcome<T>> {
     const busy = this.#busy.get(entry.number)
     if (busy) return busy as Promise<Outcome<T>>
     // Recovery can find an entry in memory that another call is still writing. It must not be sent before it is on disk.
@@ -42,13 +42,13 @@ export class EntryRunner {
   }
 
   /** Like `run`, but waits for another call's work to end, and then does `work` on the entry as that has left it. */
-  async runInTurn<T extends Entry>({ number }: T, work: (entry: T) => Promise<T>): Promise<Outcome<T>> {
+  async runInTurn<T extends WalletEntry>({ number }: T, work: (entry: T) => Promise<T>): Promise<Outcome<T>> {
     while (this.#busy.has(number)) await this.#busy.get(number)
     const entry = this.#state.entry(number) as T
     return this.run(entry, () => work(entry))
   }
 
-  #failed<T extends Entry>(entry: T, problem: MupibError): Outcome<T> {
+  #failed<T extends WalletEntry>(entry: T, problem: MupibError): Outcome<T> {
     const open = this.#state.openEntries.find(({ number }) => number === entry.number) as T | undefined
     // If writing its tokens failed, an order is closed in memory but still open on disk. That is no refusal.
     const isRefused = !open && entry.kind === 'withdrawal' && !this.#state.hasFailed

@@ -1,17 +1,19 @@
 // Gets a wallet the tokens that a payment needs: makes change at the bank (U13), and tops up from the account if the user
 // allows that. mix.ts decides which tokens.
+
 import { type ErrorCode, MupibError } from '../../proto/errors.ts'
 import { FieldReader } from '../../proto/field-reader.ts'
 import { limits } from '../../proto/limits.ts'
 import { formatAmount } from '../../proto/money.ts'
 import { denominationsOf } from '../../proto/payment/denominations.ts'
-import { currencyOf } from '../common/party/currency.ts'
-import { toMupibError } from '../common/runtime/errors.ts'
-import { Mutex } from '../common/runtime/mutex.ts'
-import { atMost } from '../common/runtime/timers.ts'
+import { currencyOf } from '../party/currency.ts'
+import { bankRequests } from '../party/requests/bank.ts'
+import { toMupibError } from '../platform/runtime/errors.ts'
+import { Mutex } from '../platform/runtime/mutex.ts'
+import { atMost } from '../platform/runtime/timers.ts'
 import { shortageOf } from './choice.ts'
-import type { RecoveryHooks, WalletContext } from './context.ts'
-import { type Entry, isShortReturn, type Withdrawal } from './entries.ts'
+import type { WalletContext, WalletRecoveryHooks } from './context.ts'
+import { isShortReturn, type WalletEntry, type Withdrawal } from './entries.ts'
 import type { Outcome } from './entry-runner.ts'
 import { type Exchange, exchangeFor, fewestTokens, min, mixFor } from './mix.ts'
 import type { Orders } from './orders.ts'
@@ -45,20 +47,20 @@ const roundsMax = 2
 const patienceMs = 3_000
 const valuesKeptMs = 60_000
 
-const isOfChange = (entry: Entry): boolean =>
+const isOfChange = (entry: WalletEntry): boolean =>
   entry.kind === 'return' ? entry.change !== undefined : entry.kind === 'withdrawal' && entry.isChange === true
 
 export class Funds {
   readonly #context: WalletContext
   readonly #orders: Orders
-  readonly #recovery: RecoveryHooks
+  readonly #recovery: WalletRecoveryHooks
   readonly #unfit: UnfitTokens
   /** Payments that lack tokens take turns, so that one visit to the bank serves them all. Others do not wait. */
   readonly #refilling = new Mutex()
   /** The values that the bank issues, as `#canShorten` has last learnt them; undefined if the bank did not answer. */
   #issued: { readonly values: readonly bigint[] | undefined; readonly time: number } | undefined
 
-  constructor(context: WalletContext, orders: Orders, recovery: RecoveryHooks) {
+  constructor(context: WalletContext, orders: Orders, recovery: WalletRecoveryHooks) {
     this.#context = context
     this.#orders = orders
     this.#recovery = recovery
@@ -100,7 +102,7 @@ export class Funds {
    */
   async #finishEarlier({ topUp }: Need): Promise<boolean> {
     const { state, home } = this.#context
-    const isWanted = (entry: Entry): boolean => isOfChange(entry) || (topUp > 0n && entry.kind === 'withdrawal')
+    const isWanted = (entry: WalletEntry): boolean => isOfChange(entry) || (topUp > 0n && entry.kind === 'withdrawal')
     const open = () => state.openEntries.filter(entry => isWanted(entry) && state.bankOf(entry) === home.own.bank)
     const returns = await this.#recovery.resume(open().filter(({ kind }) => kind === 'return'))
     const outcomes = [...returns, ...(await this.#send(open(), false))]
@@ -154,7 +156,11 @@ export class Funds {
     const { home, parties, news } = this.#context
     // Learn of revocations first. Otherwise the thief of a revoked key could answer as the bank, and confirm a return.
     await news.refresh()
-    const account = new FieldReader(await parties.bank(home.own.bank, 'GET', '/account'), 'the account', 'malformed')
+    const account = new FieldReader(
+      await parties.bank(home.own.bank, bankRequests.account()),
+      'the account',
+      'malformed',
+    )
     // The wallet must not return tokens for change then, because it could not withdraw their money again.
     for (const state of ['closed', 'frozen'] as const)
       if (account.has(state))
@@ -225,7 +231,7 @@ export class Funds {
   }
 
   /** Sends the orders among these entries all at once. */
-  #send(entries: readonly Entry[], isNew: boolean): Promise<Outcome<Withdrawal>[]> {
+  #send(entries: readonly WalletEntry[], isNew: boolean): Promise<Outcome<Withdrawal>[]> {
     const orders = entries.filter(entry => entry.kind === 'withdrawal')
     return Promise.all(orders.map(order => this.#context.runner.run(order, () => this.#orders.send(order, isNew))))
   }

@@ -7,7 +7,7 @@ import { MupibError } from '../../proto/errors.ts'
 import { groupFromJson, groupToJson } from '../../proto/payment/payment.ts'
 import { groupDigest, signToken } from '../../proto/token.ts'
 import type { BankHome } from '../bank/home.ts'
-import { toMupibError } from '../common/runtime/errors.ts'
+import { toMupibError } from '../platform/runtime/errors.ts'
 import { openAccount } from '../testing/parties/bank.ts'
 import { PartyWorld } from '../testing/parties/party-world.ts'
 import { Counterparties } from './counterparties.ts'
@@ -57,7 +57,7 @@ function impersonate({ network, key }: BankHome, random: Random): void {
   }
   const { bank } = Counterparties.prototype
   vi.spyOn(Counterparties.prototype, 'bank').mockImplementation(async function (this: Counterparties, ...call) {
-    const [, method, path, body] = call
+    const [, [method, path, body]] = call
     const route = `${method} ${path}`
     const passOn = async (): Promise<Message> => {
       const truth = (await bank.apply(this, call)) as Message

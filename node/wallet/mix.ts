@@ -14,7 +14,7 @@ export interface Lot {
 }
 
 /** What a mix is chosen for. */
-export interface Purpose {
+export interface MixPurpose {
   /** The values that the bank issues, smallest first. Each is twice the one before. */
   readonly values: readonly bigint[]
   /** The price that the wallet is about to pay; 0 if there is none. */
@@ -28,7 +28,7 @@ const stockShare = 4n
 /** How often a mix can pay the price at hand, at most. Half of the money is left for other prices. */
 const repeatsMax = 64n
 
-/** Numbers of tokens, in the order of `Purpose.values`. */
+/** Numbers of tokens, in the order of `MixPurpose.values`. */
 type Counts = bigint[]
 
 export const min = (a: bigint, b: bigint): bigint => (a < b ? a : b)
@@ -40,7 +40,7 @@ function fewest(amount: bigint, values: readonly bigint[]): Counts {
 }
 
 /** Returns how many tokens a price takes at least. */
-export const fewestTokens = ({ price, values }: Purpose): number =>
+export const fewestTokens = ({ price, values }: MixPurpose): number =>
   Number(fewest(price, values).reduce((sum, count) => sum + count))
 
 const countsOf = (tokens: readonly OwnToken[], values: readonly bigint[]): Counts =>
@@ -50,7 +50,7 @@ const sumOf = (counts: Counts, values: readonly bigint[]): bigint =>
   counts.reduce((sum, count, at) => sum + count * values[at]!, 0n)
 
 /** Returns parts 1 and 2 of a good mix for this much money. They are never worth more than that. */
-function wantedOf(total: bigint, { values, price }: Purpose): Counts {
+function wantedOf(total: bigint, { values, price }: MixPurpose): Counts {
   const repeats = price === 0n || price > total ? 0n : between(1n, total / (2n * price), repeatsMax)
   let left = total - repeats * price
   return fewest(price, values).map((count, at) => {
@@ -63,7 +63,7 @@ function wantedOf(total: bigint, { values, price }: Purpose): Counts {
 }
 
 /** Returns the orders for an amount that bring the tokens in `held` closest to a good mix. They add up to the amount. */
-export function mixFor(amount: bigint, held: readonly OwnToken[], purpose: Purpose): Lot[] {
+export function mixFor(amount: bigint, held: readonly OwnToken[], purpose: MixPurpose): Lot[] {
   const { values, price } = purpose
   const have = countsOf(held, values)
   const ordered = values.map(() => 0n)
@@ -91,7 +91,7 @@ export interface Exchange {
  * Returns an exchange after which these tokens pay the price with as few as possible, and have their stock again. They
  * must be worth at least the price. Returns undefined if they lack nothing.
  */
-export function exchangeFor(held: readonly OwnToken[], purpose: Purpose): Exchange | undefined {
+export function exchangeFor(held: readonly OwnToken[], purpose: MixPurpose): Exchange | undefined {
   const { values } = purpose
   const wanted = wantedOf(worthOf(held), purpose)
   const have = countsOf(held, values)

@@ -2,10 +2,11 @@
 // Run: node node/wallet/opening.bench.ts 200 20000
 //
 // On the machine of docs/performance.md: 13 ms with 200 past payments, and 17 ms with 20,000.
+
+import { FullWallet } from '../extensions/wallet.ts'
 import { PartyWorld } from '../testing/parties/party-world.ts'
 import { openWalletHome } from './home.ts'
 import { startShop, walletWithHistory } from './testing/history.ts'
-import { WalletCore } from './wallet.ts'
 
 const rounds = 21
 const counts = process.argv.length > 2 ? process.argv.slice(2).map(Number) : [200, 20_000]
@@ -13,7 +14,7 @@ const counts = process.argv.length > 2 ? process.argv.slice(2).map(Number) : [20
 /** Returns milliseconds. Each opening writes a row, as a command would, so that LevelDB has its usual work at the next. */
 async function timeOpening(dir: string): Promise<number> {
   const before = process.cpuUsage()
-  const wallet = await WalletCore.open({ home: openWalletHome(dir) })
+  const wallet = await FullWallet.open({ home: openWalletHome(dir) })
   const { store, totals } = wallet.state
   await store.write([store.putTotals(totals)])
   await wallet.close()

@@ -1,9 +1,9 @@
 import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
+import { firstMinuteOf, spendingTable } from '../extensions/paywall/buyer/spending.ts'
 import { PartyWorld } from '../testing/parties/party-world.ts'
 import type { PaymentEntry } from './entries.ts'
-import { firstMinuteOf } from './spending.ts'
 import { startShop, walletWithHistory } from './testing/history.ts'
 
 it('a wallet verifies tokens, open entries and spending at its opening, and its history when it reads that', async () => {
@@ -15,7 +15,7 @@ it('a wallet verifies tokens, open entries and spending at its opening, and its 
   const entry = first.state.entry(100) as PaymentEntry
   await first.state.record({ ...entry, state: 'claim' })
   for (const amount of [987_654n, 1n])
-    await first.state.store.write([first.state.store.putSpending(firstMinuteOf('hour') + 5, amount)])
+    await first.state.store.write([spendingTable.put([firstMinuteOf('hour') + 5], amount)])
   await first.close()
   // The next opening moves these rows from LevelDB's log into a table.
   await (await world.openWallet(dir)).close()

@@ -1,9 +1,10 @@
 // A wallet's orders of tokens. An order is stored before it is sent, and stays open until its bank fills or refuses it.
 
 import { type ErrorCode, MupibError } from '../../proto/errors.ts'
-import type { MemberNews } from '../common/party/members/member-news.ts'
-import { toMupibError } from '../common/runtime/errors.ts'
-import { Mutex } from '../common/runtime/mutex.ts'
+import type { MemberNews } from '../party/members/member-news.ts'
+import { bankRequests } from '../party/requests/bank.ts'
+import { toMupibError } from '../platform/runtime/errors.ts'
+import { Mutex } from '../platform/runtime/mutex.ts'
 import type { WalletContext } from './context.ts'
 import type { Counterparties } from './counterparties.ts'
 import type { Withdrawal } from './entries.ts'
@@ -78,7 +79,7 @@ export class Orders {
       home.members.current('bank', bank, Date.now())
       isUnsent = false
       const body = { order, count, ...(value && { value: value.toString() }) }
-      const reply = await this.#parties.bank<Record<string, unknown>>(bank, 'POST', '/withdrawals', body)
+      const reply = await this.#parties.bank<Record<string, unknown>>(bank, bankRequests.withdraw({ body }))
       const withdrawn = await this.#news.read(() => checkWithdrawn(reply, home, count, bank, value))
       const { publication, publishedAt } = withdrawn
       const done = { ...entry, publication }

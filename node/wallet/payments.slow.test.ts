@@ -10,10 +10,10 @@ import { sodium } from '../../proto/crypto/sodium.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Auditor } from '../auditor/auditor.ts'
 import { SpentTokens } from '../auditor/authorization/spent-tokens.ts'
-import { CertificateChecks } from '../common/http/identity.ts'
-import { atMost } from '../common/runtime/timers.ts'
-import { copyStore, type LevelDatabase } from '../common/storage/level-database.ts'
-import { createMemoryDatabase, type MemoryDatabase } from '../common/storage/memory-database.ts'
+import { CertificateChecks } from '../platform/http/identity.ts'
+import { atMost } from '../platform/runtime/timers.ts'
+import { copyStore, type LevelDatabase } from '../platform/storage/level-database.ts'
+import { createMemoryDatabase, type MemoryDatabase } from '../platform/storage/memory-database.ts'
 import { openAccount } from '../testing/parties/bank.ts'
 import { restoreCopy, userKey, wipe } from '../testing/parties/homes.ts'
 import { loseReplies } from '../testing/parties/lost-replies.ts'
@@ -67,7 +67,7 @@ it('a wallet sends no payment, order or return that is not on its disk', async (
     vi.spyOn(wallet.state.store, 'write').mockRejectedValue(new MupibError('disk_full', 'no space'))
     for (const spy of asked) spy.mockClear()
     await expect(call(wallet)).rejects.toMatchObject({ code: 'disk_full' })
-    expect(asked.flatMap(({ mock }) => mock.calls.map(([, , path]) => path.split('?')[0]))).not.toContain(`/${route}`)
+    expect(asked.flatMap(({ mock }) => mock.calls.map(([, [, path]]) => path.split('?')[0]))).not.toContain(`/${route}`)
   }
 })
 

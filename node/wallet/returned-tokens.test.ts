@@ -53,8 +53,8 @@ it('can pay with the tokens of a return that never reached the bank', async () =
 it('gets its money back although the auditor never answers the report of the return', async () => {
   const { world, wallet } = await setUp()
   const ask = Counterparties.prototype.auditor
-  vi.spyOn(Counterparties.prototype, 'auditor').mockImplementation(function (name, method, path, body) {
-    return path === '/returns' ? new Promise(() => {}) : ask.call(this, name, method, path, body)
+  vi.spyOn(Counterparties.prototype, 'auditor').mockImplementation(function (name, call) {
+    return call[1] === '/returns' ? new Promise(() => {}) : ask.call(this, name, call)
   })
   expect(await wallet.returnTokens()).toMatchObject([{ entry: { refunded: 10 }, problem: undefined }])
   expect(world.moneyOf(wallet)).toBe(10n)

@@ -2,12 +2,15 @@
 // verdict (U5).
 
 import { MupibError } from '../../proto/errors.ts'
+import { counted } from '../../proto/formatting.ts'
 import { limits } from '../../proto/limits.ts'
 import { paymentDigest, returnTo, returnToJson } from '../../proto/payment/payment.ts'
 import { type LooseToken, signPayload } from '../../proto/token.ts'
-import { toMupibError } from '../common/runtime/errors.ts'
-import { atMost } from '../common/runtime/timers.ts'
-import type { RecoveryHooks, WalletContext } from './context.ts'
+import { auditorRequests } from '../party/requests/auditor.ts'
+import { bankRequests } from '../party/requests/bank.ts'
+import { toMupibError } from '../platform/runtime/errors.ts'
+import { atMost } from '../platform/runtime/timers.ts'
+import type { WalletContext, WalletRecoveryHooks } from './context.ts'
 import type { ReturnEntry, Withdrawal } from './entries.ts'
 import type { Outcome } from './entry-runner.ts'
 import type { WalletHome } from './home.ts'
@@ -18,7 +21,7 @@ import { issuerOf } from './state.ts'
 /** Returns `count` of these tokens to the bank; all by default. Throws `insufficient_tokens`. */
 export async function returnToBank(
   context: WalletContext,
-  recovery: RecoveryHooks,
+  recovery: WalletRecoveryHooks,
   tokens: readonly OwnToken[],
   count?: number,
 ): Promise<readonly Outcome<ReturnEntry>[]> {
@@ -54,7 +57,10 @@ export async function beginReturns(
   const now = Date.now()
   const tokens = among.filter(({ group }) => group.expiry > now)
   if (count !== undefined && tokens.length < count)
-    throw new MupibError('insufficient_tokens', `${count} tokens to give back, and ${tokens.length} are free`)
+    throw new MupibError(
+      'insufficient_tokens',
+      `${counted(count, 'token')} to give back, and ${tokens.length} are free`,
+    )
   // A return of all tokens includes expired ones: only the ledger knows whether outages have extended their expiry
   // (E7).
   const overdue = count === undefined ? among.filter(({ group }) => group.expiry <= now) : []
@@ -85,13 +91,14 @@ const auditorWaitMs = 1_000
  */
 async function sendReturn({ home, parties }: WalletContext, bank: string, { payment }: ReturnEntry): Promise<number> {
   const body = returnToJson(payment)
-  const reply = await parties.bank<{ refundedTokens?: unknown }>(bank, 'POST', '/returns', body)
+  const reply = await parties.bank<{ refundedTokens?: unknown }>(bank, bankRequests.returnTokens({ body }))
   const refunded = Number(reply.refundedTokens)
   if (!Number.isSafeInteger(refunded) || refunded < 0 || refunded > payment.tokens.length)
     throw new MupibError('malformed', 'the bank does not say how many tokens it refunded')
   // From now on the auditor declines these tokens if an old copy of this wallet pays with them. It hears of the return
   // only after the bank, because the tokens of a return that never arrives are still good in a restored wallet.
-  const showToAuditor = async (): Promise<unknown> => parties.auditor(home.own.auditor, 'POST', '/returns', body)
+  const showToAuditor = async (): Promise<unknown> =>
+    parties.auditor(home.own.auditor, auditorRequests.noteReturn({ body }))
   await atMost(auditorWaitMs, showToAuditor()).catch(() => {})
   return refunded
 }
@@ -105,7 +112,7 @@ const roundsMax = 3
 /** Sends a return and stores its result. Throws what asking the bank throws. */
 export async function finishReturn(
   context: WalletContext,
-  recovery: RecoveryHooks,
+  recovery: WalletRecoveryHooks,
   entry: ReturnEntry,
   round = 1,
 ): Promise<ReturnEntry> {

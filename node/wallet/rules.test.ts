@@ -10,7 +10,7 @@ import {
   type OwnToken,
   paymentState,
   type TokenName,
-  type Totals,
+  type TokenTotals,
   tokenName,
   totalsAfter,
   type WalletEvent,
@@ -36,7 +36,7 @@ function issue(publication: number, count: number): LooseToken[] {
 class Memory {
   readonly tokens = new Map<TokenName, OwnToken>()
   readonly taken = new Map<string, readonly LooseToken[]>()
-  totals: Totals = noTotals
+  totals: TokenTotals = noTotals
 
   apply(event: WalletEvent): void {
     for (const { name, token, state } of changesOf(this.tokens, event)) {
@@ -153,9 +153,7 @@ describe('choosing tokens (U2)', () => {
   })
 
   it('takes no tokens of another value', () => {
-    expect(() => chooseTokens(hold(issue(1, 5)), 2n * value, 2n * value, 0)).toThrow(
-      '1 tokens are needed and 0 are free',
-    )
+    expect(() => chooseTokens(hold(issue(1, 5)), 2n * value, 2n * value, 0)).toThrow('1 token is needed and 0 are free')
   })
 
   it('refuses a price of 0, one that is no multiple, one for too many tokens or withdrawals, and says what the rest is in', () => {

@@ -26,10 +26,7 @@
 //    either unchecked or in a return.
 // U10 A payment for an HTTP call goes only to the server that was called. About one that is left open, the wallet asks the
 //    auditor alone, because a till that got the payment in another way would charge for a call that has failed.
-// U11 An idempotency key has one payment. It gets another only if the auditor has rejected the first, or if the server
-//    says that it will never present the first and the auditor has not seen it. A request without a key gets the payment
-//    of an equal one whose caller has just given up or died, unless that payment brings no response.
-// U12 A payment for an HTTP call counts against budgets from the write that stores it until the auditor rejects it.
+// The paywall defines U11 and U12, in stored-calls.ts and spending.ts of node/extensions/paywall/buyer.
 // U13 A wallet that cannot pay a price exactly returns tokens, and orders others of the same worth. It stores those orders
 //    in the write that ends the return, and only if the bank has refunded every token. So change is ordered once, and
 //    takes nothing else from the account.
@@ -98,7 +95,7 @@ export interface TokenChange {
 }
 
 /** Total numbers of tokens received and gone. A token that comes back (U4, U9) counts as received again. */
-export interface Totals {
+export interface TokenTotals {
   readonly received: number
   readonly spent: number
   readonly returned: number
@@ -106,7 +103,7 @@ export interface Totals {
   readonly lost: number
 }
 
-export const noTotals: Totals = { received: 0, spent: 0, returned: 0, lost: 0 }
+export const noTotals: TokenTotals = { received: 0, spent: 0, returned: 0, lost: 0 }
 
 type Tokens = ReadonlyMap<TokenName, OwnToken>
 
@@ -169,7 +166,7 @@ export function changesOf(tokens: Tokens, event: WalletEvent): TokenChange[] {
 }
 
 /** Returns the totals after an event. The wallet always holds received − spent − returned − lost. */
-export function totalsAfter(totals: Totals, event: WalletEvent): Totals {
+export function totalsAfter(totals: TokenTotals, event: WalletEvent): TokenTotals {
   switch (event.type) {
     case 'receive':
       return { ...totals, received: totals.received + event.tokens.length }
@@ -192,7 +189,7 @@ export function byAge(a: OwnToken, b: OwnToken): number {
 }
 
 /** What a wallet knows about a payment after an answer. */
-export interface PaymentFacts {
+export interface AnswerFacts {
   readonly answer: AnswerName | undefined
   readonly outcome: Receipt['outcome'] | undefined
 }
@@ -206,7 +203,7 @@ export const lacksReceipt = (state: PaymentState): boolean => state === 'claim'
 export const isPaid = (state: PaymentState): boolean => state === 'delivered' || lacksReceipt(state)
 
 /** Returns the state of a payment (U3, U4). */
-export function paymentState({ answer, outcome }: PaymentFacts): PaymentState {
+export function paymentState({ answer, outcome }: AnswerFacts): PaymentState {
   if (outcome === 'delivered') return 'delivered'
   if (answer === 'approved') return 'claim'
   return answer && isGivenUp(answer) ? 'declined' : 'open'

@@ -44,7 +44,7 @@ it('repeats the parts of a return one at a time, the smallest first, and beside 
   const [small] = await beginReturns(wallet, 1)
   calls.mockClear()
   await wallet.recover()
-  expect(calls.mock.calls.map(([, , path]) => path).sort()).toEqual(['/returns', '/withdrawals'])
+  expect(calls.mock.calls.map(([, [, path]]) => path).sort()).toEqual(['/returns', '/withdrawals'])
   expect(JSON.stringify(calls.mock.calls)).toContain(toHex(small!.payment.signature))
   calls.mockRestore()
   expect((await wallet.recover()).outcomes.slice(1)).toMatchObject([2, 1].map(refunded => ({ entry: { refunded } })))

@@ -4,9 +4,9 @@
 // a value that no price needs would stay in stock until its money is lost. And a dishonest bank, or a thief of its key, can
 // publish tokens with false signatures (U15).
 import type { LooseToken } from '../../proto/token.ts'
-import { atMost } from '../common/runtime/timers.ts'
-import type { RecoveryHooks, WalletContext } from './context.ts'
-import type { Entry } from './entries.ts'
+import { atMost } from '../platform/runtime/timers.ts'
+import type { WalletContext, WalletRecoveryHooks } from './context.ts'
+import type { WalletEntry } from './entries.ts'
 import { returnToBank } from './returns.ts'
 import type { OwnToken } from './rules.ts'
 import { isUnsigned } from './state.ts'
@@ -21,11 +21,11 @@ const isLate = ({ group }: Pick<OwnToken, 'group'>): boolean => group.payBy <= D
 
 export class UnfitTokens {
   readonly #context: WalletContext
-  readonly #recovery: RecoveryHooks
+  readonly #recovery: WalletRecoveryHooks
   #lookedAt = 0
   #returningUnsigned: Promise<void> | undefined
 
-  constructor(context: WalletContext, recovery: RecoveryHooks) {
+  constructor(context: WalletContext, recovery: WalletRecoveryHooks) {
     this.#context = context
     this.#recovery = recovery
   }
@@ -95,7 +95,7 @@ export class UnfitTokens {
     return this.#context.state.tokensIn('free').filter(isLate)
   }
 
-  #openReturns(holds: (token: LooseToken) => boolean): Entry[] {
+  #openReturns(holds: (token: LooseToken) => boolean): WalletEntry[] {
     return this.#context.state.openEntries.filter(entry => entry.kind === 'return' && entry.payment.tokens.some(holds))
   }
 }

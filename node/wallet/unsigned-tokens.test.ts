@@ -5,10 +5,10 @@ import { domainPrefix } from '../../proto/crypto/hash.ts'
 import { sodium } from '../../proto/crypto/sodium.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { Returns } from '../bank/tokens/returns.ts'
+import { clientScheme, openWallet } from '../extensions/paywall/buyer/open-wallet.ts'
+import { Market } from '../extensions/paywall/buyer/testing/market.ts'
 import { PartyWorld } from '../testing/parties/party-world.ts'
 import { eventually } from '../testing/waiting.ts'
-import { clientScheme, openWallet } from './http/open-wallet.ts'
-import { Market } from './http/testing/market.ts'
 
 afterEach(() => vi.restoreAllMocks())
 

@@ -1,36 +1,36 @@
 // A wallet: withdraws tokens, pays with them, and returns them. Everything that it signs is on disk before it is sent,
 // and everything that it receives is checked before it is used. This file also connects the wallet to recovery/, which
 // finishes interrupted work. Commands and other programs use this class alike, so nothing here prints.
+// Shipped programs open it with its extensions, as a `FullWallet` (node/extensions/wallet.ts).
 
 import { setMaxListeners } from 'node:events'
 import { bytesOfHex, toHex } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { type Refund, refundsFromJson, refundsPerPage } from '../../proto/payment/refund.ts'
-import type { CallLimits } from '../common/http/client.ts'
-import { currencyOf } from '../common/party/currency.ts'
-import { MemberNews } from '../common/party/members/member-news.ts'
-import { checkUnexpired } from '../common/party/own-certificate.ts'
-import { toMupibError } from '../common/runtime/errors.ts'
-import { abandon, shutDown } from '../common/runtime/shut-down.ts'
-import type { Database } from '../common/storage/database.ts'
-import { openLevelDatabase } from '../common/storage/level-database.ts'
-import type { WalletContext } from './context.ts'
+import { currencyOf } from '../party/currency.ts'
+import { MemberNews } from '../party/members/member-news.ts'
+import { checkUnexpired } from '../party/own-certificate.ts'
+import { bankRequests } from '../party/requests/bank.ts'
+import type { CallLimits } from '../platform/http/client.ts'
+import { toMupibError } from '../platform/runtime/errors.ts'
+import { abandon, shutDown } from '../platform/runtime/shut-down.ts'
+import type { Database } from '../platform/storage/database.ts'
+import type { KeyRange } from '../platform/storage/keys.ts'
+import { openLevelDatabase } from '../platform/storage/level-database.ts'
+import type { WalletContext, WalletRecoveryHooks } from './context.ts'
 import { Counterparties } from './counterparties.ts'
-import { type Entry, isOpenEntry, type PaymentEntry, type ReturnEntry, type Withdrawal } from './entries.ts'
+import { isOpenEntry, type PaymentEntry, type ReturnEntry, type WalletEntry, type Withdrawal } from './entries.ts'
 import { EntryRunner, type Outcome } from './entry-runner.ts'
 import { Funds } from './funds.ts'
 import type { WalletHome } from './home.ts'
-import { CallPayments } from './http/call-payments.ts'
 import { Orders } from './orders.ts'
 import { deadlineMsOf, Payments, type Purchase } from './payments.ts'
 import type { LeftAtBank } from './recovery/missing-orders.ts'
-import { type Recovered, Recovery } from './recovery/recovery.ts'
+import { type Recovered, WalletRecovery } from './recovery/recovery.ts'
 import { returnToBank } from './returns.ts'
 import { worthOf } from './rules.ts'
-import { firstMinuteOf } from './spending.ts'
 import { checkBankServes, WalletState } from './state.ts'
 import { historyRanges, type Restoration, WalletStore } from './store.ts'
-import type { WalletTabs } from './tabs/wallet-tabs.ts'
 
 export interface WalletOptions {
   readonly home: WalletHome
@@ -38,20 +38,49 @@ export interface WalletOptions {
   readonly database?: Database
 }
 
+/** A wallet's open store, and its news of members. */
+export type OpenedWallet = Pick<WalletContext, 'home' | 'state' | 'news'>
+
+/** The parts of a wallet with which an extension makes payments of its own. */
+export interface WalletParts {
+  readonly context: WalletContext
+  readonly payments: Payments
+  readonly funds: Funds
+  readonly recovery: WalletRecoveryHooks
+}
+
+/**
+ * Opens a wallet's store. Throws like opening a store, and `not_admitted`.
+ * @param moreHistory the rows of extensions that continue `historyRanges`
+ */
+export async function openWalletStore(
+  { home, database }: WalletOptions,
+  moreHistory: readonly KeyRange[] = [],
+): Promise<OpenedWallet> {
+  const options = { genesisHash: bytesOfHex(home.network), history: [...historyRanges, ...moreHistory] }
+  const opened = database ?? (await openLevelDatabase(home.store, options))
+  const store = new WalletStore(opened, home.network)
+  let news: MemberNews | undefined
+  try {
+    const { bank, auditor } = home.own
+    news = await MemberNews.open({ home, database: opened, bank, auditors: [auditor] })
+    return { home, state: await WalletState.open(home, store), news }
+  } catch (error) {
+    return abandon(error, news, store)
+  }
+}
+
 export class WalletCore {
   readonly home: WalletHome
   readonly state: WalletState
-  /** Payments for HTTP calls. */
-  readonly calls: CallPayments
   readonly #funds: Funds
   readonly #context: WalletContext
   readonly #orders: Orders
   readonly #payments: Payments
-  readonly #recovery: Recovery
+  readonly #recovery: WalletRecovery
   readonly #ending = new AbortController()
-  #tabs: Promise<WalletTabs> | undefined
 
-  private constructor(home: WalletHome, state: WalletState, news: MemberNews) {
+  protected constructor({ home, state, news }: OpenedWallet) {
     this.home = home
     this.state = state
     // Every call in progress listens to this signal, so there is no limit to its listeners.
@@ -60,26 +89,17 @@ export class WalletCore {
     this.#context = { home, state, news, parties, runner: new EntryRunner(state), ending: this.#ending.signal }
     this.#orders = new Orders(this.#context)
     this.#payments = new Payments(this.#context)
-    this.#recovery = new Recovery(this.#context, this.#orders, this.#payments)
+    this.#recovery = new WalletRecovery(this.#context, this.#orders, this.#payments)
     this.#funds = new Funds(this.#context, this.#orders, this.#recovery)
-    this.calls = new CallPayments(this.#context, this.#payments, this.#recovery, this.#funds, async (budget, amount) =>
-      (await this.tabs()).freeBudget(budget, amount),
-    )
   }
 
-  /** Opens the store. Open entries wait for `recover`, except HTTP calls. Throws like opening a store, `not_admitted`. */
-  static async open({ home, database }: WalletOptions): Promise<WalletCore> {
-    const options = { genesisHash: bytesOfHex(home.network), history: historyRanges(firstMinuteOf('month')) }
-    const opened = database ?? (await openLevelDatabase(home.store, options))
-    const store = new WalletStore(opened, home.network)
-    let news: MemberNews | undefined
-    try {
-      const { bank, auditor } = home.own
-      news = await MemberNews.open({ home, database: opened, bank, auditors: [auditor] })
-      return new WalletCore(home, await WalletState.open(home, store), news)
-    } catch (error) {
-      return abandon(error, news, store)
-    }
+  /** Opens a wallet without extensions. Open entries wait for `recover`. Throws like `openWalletStore`. */
+  static async open(options: WalletOptions): Promise<WalletCore> {
+    return new WalletCore(await openWalletStore(options))
+  }
+
+  protected get parts(): WalletParts {
+    return { context: this.#context, payments: this.#payments, funds: this.#funds, recovery: this.#recovery }
   }
 
   /** Returns when the store was restored; undefined if it was not. */
@@ -168,9 +188,9 @@ export class WalletCore {
   }
 
   /** Continues those of these entries that are open, and returns the outcomes of all. Unlike `recover`, it waits for a vendor's answer. */
-  async finish<T extends Entry>(entries: readonly T[]): Promise<Outcome<T>[]> {
+  async finish<T extends WalletEntry>(entries: readonly T[]): Promise<Outcome<T>[]> {
     await this.#context.news.refresh()
-    const finish = async (entry: Entry): Promise<Outcome> => {
+    const finish = async (entry: WalletEntry): Promise<Outcome> => {
       if (!isOpenEntry(entry)) return { entry, problem: undefined }
       if (entry.kind === 'payment' && Date.now() <= entry.payment.details.deadline)
         return this.#context.runner.run(entry, () => this.#payments.askVendor(entry, true))
@@ -235,20 +255,14 @@ export class WalletCore {
 
   /** Returns the account at the bank, according to the bank. */
   account(limits?: CallLimits): Promise<Record<string, unknown>> {
-    return this.#context.parties.bank(this.home.own.bank, 'GET', '/account', undefined, limits)
+    return this.#context.parties.bank(this.home.own.bank, bankRequests.account(), limits)
   }
 
   /** Returns the newest refunds that vendors have paid into the account, oldest first. Throws what asking the bank throws. */
   async refunds(limit: number, limits?: CallLimits): Promise<Refund[]> {
     let newest: Refund[] = []
     for (let after = 0; ; after = newest.at(-1)!.entry) {
-      const reply = await this.#context.parties.bank(
-        this.home.own.bank,
-        'GET',
-        `/refunds?after=${after}`,
-        undefined,
-        limits,
-      )
+      const reply = await this.#context.parties.bank(this.home.own.bank, bankRequests.refunds({ after }), limits)
       const page = refundsFromJson(reply).filter(({ entry }) => entry > after)
       newest = [...newest, ...page].slice(-limit)
       if (page.length < refundsPerPage) return newest
@@ -276,23 +290,10 @@ export class WalletCore {
   }
 
   /** Returns the newest entries, newest first. */
-  async history(limit = 1_000): Promise<readonly Entry[]> {
-    const entries: Entry[] = []
+  async history(limit = 1_000): Promise<readonly WalletEntry[]> {
+    const entries: WalletEntry[] = []
     for await (const entry of this.state.store.newest(limit)) entries.push(entry)
     return entries
-  }
-
-  /** Returns the wallet's tabs. The first call opens the channel store. Throws like opening a store, and `stopped`. */
-  async tabs(): Promise<WalletTabs> {
-    this.checkOpen()
-    this.#tabs ??= import('./tabs/wallet-tabs.ts')
-      .then(({ WalletTabs }) => WalletTabs.open(this.#context))
-      .catch(error => {
-        // A command may have had the store open.
-        this.#tabs = undefined
-        throw error
-      })
-    return this.#tabs
   }
 
   /** Throws `stopped` once the wallet is closed. */
@@ -305,9 +306,12 @@ export class WalletCore {
     this.#ending.abort()
     await this.#context.runner.drained()
     await shutDown(
-      async () => (await this.#tabs?.catch(() => undefined))?.close(),
+      () => this.closeExtensions(),
       () => this.#context.news.close(),
       () => this.state.store.close(),
     )
   }
+
+  /** `close` calls this after the work on entries has ended, and while the store is still open. */
+  protected async closeExtensions(): Promise<void> {}
 }

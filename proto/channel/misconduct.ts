@@ -6,12 +6,12 @@ import { limits } from '../limits.ts'
 import type { LockVerifier } from '../locks/lock-suite.ts'
 import { lockSuite } from '../locks/suites.ts'
 import {
+  type ChannelPayment,
   decodePayment,
   encodePayment,
   hasLockForm,
   isSamePayment,
   linkOf,
-  type Payment,
   verifyPaymentSignature,
 } from './payment.ts'
 import { type ChannelTerms, channelDigest } from './terms.ts'
@@ -26,8 +26,8 @@ export type MisconductKind = keyof typeof misconductKinds
  */
 export interface Misconduct {
   readonly kind: MisconductKind
-  readonly first: Payment
-  readonly second: Payment
+  readonly first: ChannelPayment
+  readonly second: ChannelPayment
 }
 
 /** Returns whether the client signed both payments in this channel, and they prove this kind of misconduct. */
@@ -42,7 +42,7 @@ export function verifyMisconduct(terms: ChannelTerms, { kind, first, second }: M
   return !verifier || !isLocked(terms, verifier, first, second)
 }
 
-function isLocked(terms: ChannelTerms, verifier: LockVerifier, first: Payment, second: Payment): boolean {
+function isLocked(terms: ChannelTerms, verifier: LockVerifier, first: ChannelPayment, second: ChannelPayment): boolean {
   if (!hasLockForm(terms, first) || !hasLockForm(terms, second)) return false
   return verifier.verifyLock(linkOf(first), linkOf(second), second.lock)
 }

@@ -24,7 +24,7 @@ export interface PaymentContent {
   readonly item: Digest
 }
 
-export interface Payment extends PaymentContent {
+export interface ChannelPayment extends PaymentContent {
   /** The part of the locked signature that is shown at once; empty if the suite has none. */
   readonly commitment: Uint8Array
   /** Reveals the signature of payment index - 1 to whoever has this one's; empty in payment 0. */
@@ -41,12 +41,12 @@ function writeContent(writer: Writer, { channel, index, word, amount, item }: Pa
   return writer.digest(channel).u32(index).fixed(word, paywordBytes).u64(amount).digest(item)
 }
 
-function writeSigned(payment: Omit<Payment, 'signature'>): Writer {
+function writeSigned(payment: Omit<ChannelPayment, 'signature'>): Writer {
   return writeContent(new Writer(384), payment).bytes(payment.commitment).bytes(payment.lock)
 }
 
 /** Encodes a payment canonically: a few hundred bytes, the same number for every index above 0. */
-export const encodePayment = (payment: Payment): Uint8Array =>
+export const encodePayment = (payment: ChannelPayment): Uint8Array =>
   writeSigned(payment).fixed(payment.signature, signatureBytes).finish()
 
 /** Length of the longest commitment and the longest lock of any suite. */
@@ -54,9 +54,9 @@ const commitmentBytesMax = 32
 const lockBytesMax = 96
 
 /** Reads a payment; checks form and limits only. Throws `malformed`, `too_large`, `trailing_bytes`. */
-export function decodePayment(bytes: Uint8Array): Payment {
+export function decodePayment(bytes: Uint8Array): ChannelPayment {
   const reader = new Reader(bytes)
-  const payment: Payment = {
+  const payment: ChannelPayment = {
     channel: reader.digest(),
     index: reader.count(limits.channelPayments),
     word: reader.fixed(paywordBytes),
@@ -72,7 +72,7 @@ export function decodePayment(bytes: Uint8Array): Payment {
 
 /** A payment with the secret that later opens its lock. */
 export interface SignedPayment {
-  readonly payment: Payment
+  readonly payment: ChannelPayment
   readonly secret: SecretSignature
 }
 
@@ -96,23 +96,27 @@ export function signPayment(
 }
 
 /** Returns whether both have the same content, byte for byte, whatever their signatures. */
-export const isSamePayment = (a: Payment, b: Payment): boolean =>
+export const isSamePayment = (a: ChannelPayment, b: ChannelPayment): boolean =>
   bytesEqual(writeSigned(a).finish(), writeSigned(b).finish())
 
 /** Returns whether the client signed these bytes. That makes a payment evidence, good or bad. */
-export function verifyPaymentSignature(payment: Payment, client: Uint8Array, check: SignatureCheck = verify): boolean {
+export function verifyPaymentSignature(
+  payment: ChannelPayment,
+  client: Uint8Array,
+  check: SignatureCheck = verify,
+): boolean {
   return check('channelPayment', writeSigned(payment).finish(), client, payment.signature)
 }
 
 /** Returns the payment as a link in the chain of locks. */
-export const linkOf = (payment: Payment): LockLink => ({
+export const linkOf = (payment: ChannelPayment): LockLink => ({
   message: lockedMessage(payment),
   commitment: payment.commitment,
   lock: payment.lock,
 })
 
 /** Returns whether commitment and lock have the lengths of the channel's suite. */
-export function hasLockForm(terms: Pick<ChannelTerms, 'suite'>, { index, commitment, lock }: Payment): boolean {
+export function hasLockForm(terms: Pick<ChannelTerms, 'suite'>, { index, commitment, lock }: ChannelPayment): boolean {
   const { commitmentBytes, lockBytes } = lockSuite(terms.suite)
   return commitment.length === commitmentBytes && lock.length === (index === 0 ? 0 : lockBytes)
 }

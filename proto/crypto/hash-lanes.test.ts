@@ -58,8 +58,8 @@ it('equals node:crypto for batches of mixed lengths', async () => {
 it.each([
   [100, 114, 0],
   [4, 247, 0],
-  [7, 114, 3],
-  [3, 114, 3],
+  [7, 114, 0],
+  [3, 114, 0],
   [4, 248, 4],
 ])('of %i messages of %i bytes, leaves %i to node:crypto', (count, length, plain) => {
   // the first use checks the lanes against node:crypto

@@ -10,7 +10,7 @@ import { toHex } from '../bytes.ts'
 import { certificateToPem } from '../certificates.ts'
 import type { ChannelClaim } from '../channel/claims.ts'
 import { encodeMisconduct, type Misconduct } from '../channel/misconduct.ts'
-import { type Payment, type SignedPayment, signPayment } from '../channel/payment.ts'
+import { type ChannelPayment, type SignedPayment, signPayment } from '../channel/payment.ts'
 import { type ChannelTerms, encodeTerms } from '../channel/terms.ts'
 import { sha256Hex } from '../crypto/hash.ts'
 import { genesisToJson } from '../genesis.ts'
@@ -68,7 +68,7 @@ function judge(kind: string, { terms }: { terms: ChannelTerms }, material: Uint8
   return result
 }
 
-const material = (kind: Misconduct['kind'], first: Payment, second: Payment): Uint8Array =>
+const material = (kind: Misconduct['kind'], first: ChannelPayment, second: ChannelPayment): Uint8Array =>
   encodeMisconduct({ kind, first, second })
 
 it('two payments of one index convict the client, by its key if no certificate is at hand', () => {

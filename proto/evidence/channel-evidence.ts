@@ -5,7 +5,7 @@
 import { bytesEqual, toHex } from '../bytes.ts'
 import { verifyMisconduct } from '../channel/misconduct.ts'
 import { type ChannelTerms, channelDigest } from '../channel/terms.ts'
-import { short } from '../formatting.ts'
+import { counted, short } from '../formatting.ts'
 import { fail, verifyProof } from '../proof.ts'
 import type { AccusationOf, VerifiedEvidence } from './kinds.ts'
 import type { Guilty, Verifier } from './verifier.ts'
@@ -62,6 +62,6 @@ export function contestedClose(verifier: Verifier, accusation: AccusationOf<'con
   return guiltOf(
     verifier,
     accusation,
-    name => `closed channel ${name} at payment ${contestedAt}, and the vendor proved ${index} payments`,
+    name => `closed channel ${name} at payment ${contestedAt}, and the vendor proved ${counted(index, 'payment')}`,
   )
 }

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
-import type { Identity } from '../../node/common/http/identity.ts'
+import type { Identity } from '../../node/platform/http/identity.ts'
 import type { TestNetwork } from '../../node/testing/client.ts'
 import { admit, identify } from '../../node/testing/parties/bank.ts'
 import { forged, Scene } from '../../node/testing/parties/evidence.ts'

@@ -62,7 +62,7 @@ export function verifyEvidence(evidence: Evidence, known: Genesis | Epochs): Ver
 }
 
 /** A valid accusation, as stored and passed on. */
-export interface Finding {
+export interface ProvedFinding {
   /** SHA-256 of the canonical JSON. */
   readonly id: Digest
   /** The complete evidence file. */
@@ -78,7 +78,7 @@ export function createFinding(
   accusation: Accusation,
   certificates: readonly Certificate[],
   chain: Genesis | Epochs,
-): Finding {
+): ProvedFinding {
   const { genesis, network, roots, charters } = epochsOf(chain)
   const known = new Set(genesis.members.map(member => member.certificate.fingerprint))
   const needed = new Map(

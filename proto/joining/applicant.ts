@@ -25,7 +25,7 @@ import {
   signApplication,
   type Wish,
 } from './application.ts'
-import { certificateIn, nonceBytes, type Terms, verifyEnrolment } from './enrolment.ts'
+import { certificateIn, type JoiningTerms, nonceBytes, verifyEnrolment } from './enrolment.ts'
 import { paymentReference } from './payment-reference.ts'
 import { type TransferOrder, transferOrder } from './transfer.ts'
 
@@ -88,7 +88,7 @@ async function admittedMember(
 }
 
 /** Where an applicant stands. */
-export interface Joined extends Pick<Terms, 'auditors' | 'services'> {
+export interface Joined extends Pick<JoiningTerms, 'auditors' | 'services'> {
   readonly state: 'unpaid' | 'paid' | 'admitted'
   readonly name: string
   /** How to pay in, the first time and later. Undefined if the bank has no IBAN. */

@@ -12,7 +12,7 @@ import type { RealAccount } from './iban.ts'
 export const nonceBytes = 16
 
 /** Where an application stands. */
-export type Standing =
+export type ApplicationStanding =
   | { readonly state: 'unpaid' | 'paid'; readonly wish: Wish }
   /** The certificate is the key's newest, in base64. */
   | { readonly state: 'admitted'; readonly certificate: string }
@@ -24,14 +24,14 @@ export type Standing =
     }
 
 /** What ties an answer to its question. The applicant draws the nonce, so that no old answer can be played back. */
-export interface Question {
+export interface EnrolmentQuestion {
   readonly network: Digest
   readonly key: string
   readonly nonce: string
 }
 
 /** What the bank tells every applicant. */
-export interface Terms {
+export interface JoiningTerms {
   readonly account?: RealAccount | undefined
   /** The code of the currency, such as `EUR`. */
   readonly currency?: string | undefined
@@ -41,7 +41,7 @@ export interface Terms {
   readonly services: Readonly<Record<string, unknown>>
 }
 
-export type Enrolment = Question & Terms & Standing
+export type Enrolment = EnrolmentQuestion & JoiningTerms & ApplicationStanding
 
 /** `content` is an `Enrolment` as JSON, and stays text so that its bytes are the signed ones. */
 export interface SignedEnrolment {
@@ -55,7 +55,7 @@ export function signEnrolment(enrolment: Enrolment, bankKey: SigningKey): Signed
 }
 
 /** Returns the answer to a question if the bank's key has signed it. Throws `malformed`, `bad_signature`. */
-export function verifyEnrolment(reply: unknown, question: Question, bankKey: Uint8Array): Enrolment {
+export function verifyEnrolment(reply: unknown, question: EnrolmentQuestion, bankKey: Uint8Array): Enrolment {
   const fields = new FieldReader(reply, "the bank's answer", 'malformed')
   const [content, signature] = [fields.text('content'), bytesOfHex(fields.hex('signature', signatureBytes))]
   if (verify('enrolment', new TextEncoder().encode(content), bankKey, signature)) {

@@ -37,7 +37,7 @@ export class Slab {
 
 /**
  * The slab for what is dropped at once, or when its block is final or lost. Nothing that lives as long as a pending
- * record may come from here: a client could keep a buffer alive with each. The one exception is a validator's rehearsal
- * of arriving records, which counts the buffers that it may keep.
+ * record may come from here: a client could keep a buffer alive with each. The one exception is a validator's
+ * pre-execution of arriving records, which counts the buffers that it may keep.
  */
 export const passing = new Slab()

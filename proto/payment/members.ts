@@ -1,5 +1,5 @@
 // The banks and auditors over time: those in genesis, changed by the authority's records. Also knows every revoked
-// certificate, whoever had it. Pure; member-book.ts stores the records.
+// certificate, whoever had it. Pure; node/party/members/member-registry.ts stores the records.
 import { bytesEqual } from '../bytes.ts'
 import type { Digest } from '../crypto/hash.ts'
 import { MupibError } from '../errors.ts'

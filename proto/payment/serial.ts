@@ -36,7 +36,7 @@ export const hasSerial =
     (members.bankOf(token.bank)?.name ?? bank) === bank
 
 /** Where a token is in a decided record. */
-export interface Place {
+export interface TokenPlace {
   readonly transaction: number
   readonly token: number
   readonly isConsumed: boolean
@@ -46,7 +46,7 @@ export interface Place {
 export function placeOf(
   transactions: readonly TransactionVerdict[],
   isNamed: (token: TokenVerdict, of: TransactionVerdict) => boolean,
-): Place | undefined {
+): TokenPlace | undefined {
   const places = transactions.flatMap((of, transaction) =>
     of.tokens.flatMap((judged, token) =>
       isNamed(judged, of) ? [{ transaction, token, isConsumed: judged.use === 'consumed' }] : [],

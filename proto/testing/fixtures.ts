@@ -149,7 +149,7 @@ const aloneHeading = {
   nonce: u32,
 }
 
-export const arbitraryRecords: Readonly<Record<RecordKind, fc.Arbitrary<LedgerRecord>>> = {
+export const arbitraryRecords: Readonly<Record<Exclude<RecordKind, 'tokenBatch'>, fc.Arbitrary<LedgerRecord>>> = {
   charter: arbitraryCharterRecord,
   membership: fc.record({
     kind: fc.constant('membership' as const),

@@ -36,6 +36,14 @@ export interface TrustState {
   readonly blockSize: number
 }
 
+/**
+ * Terms whose model a researcher's `curve` may replace: T(0) to T(W0), in floating point. No config, record or store
+ * can hold a curve, so only simulations and `trust table` have one.
+ */
+export interface CurveTerms extends TrustTerms {
+  readonly curve?: readonly number[] | undefined
+}
+
 /** One block of a history, for people. `trust` and `x` (W before rounding) are decimal strings. */
 export interface TrustStep {
   readonly block: number
@@ -56,14 +64,15 @@ export function initialTrust({ w0 }: TrustTerms): TrustState {
 }
 
 /** Returns the trust after one more block with this many charged tokens. */
-export function applyBlock(terms: TrustTerms, { gamma, blockSize }: TrustState, charged: number): TrustState {
+export function applyBlock(terms: CurveTerms, { gamma, blockSize }: TrustState, charged: number): TrustState {
   assert(Number.isSafeInteger(charged) && charged >= 0, 'charged is a number of tokens')
   return { gamma: gamma + charged, blockSize: nextBlockSize(terms, gamma, blockSize, charged) }
 }
 
 /** Returns T(γ) as a decimal with `digits` digits after the point (at least 1), rounded half up. */
-export function trustOf(terms: TrustTerms, gamma: number, digits = 6): string {
+export function trustOf(terms: CurveTerms, gamma: number, digits = 6): string {
   if (gamma > terms.w0) return decimal(0n, digits)
+  if (terms.curve) return (terms.curve[gamma]! + tieSlack).toFixed(digits)
   return rounded(digits, 1, bits => ({
     numerator: scaledTrust(terms, gamma, bits),
     denominator: whole(terms.w0 + 2, bits),
@@ -71,10 +80,11 @@ export function trustOf(terms: TrustTerms, gamma: number, digits = 6): string {
 }
 
 /** Returns W before rounding, after a block with `charged` charged tokens, formatted like `trustOf`. */
-export function xOf(terms: TrustTerms, { gamma, blockSize }: TrustState, charged: number, digits = 6): string {
+export function xOf(terms: CurveTerms, { gamma, blockSize }: TrustState, charged: number, digits = 6): string {
   if (blockSize === 0 || gamma + charged > terms.w0) return decimal(0n, digits)
   if (charged === 0)
     return rounded(digits, blockSize, bits => ({ numerator: whole(1, bits), denominator: whole(1, bits) }))
+  if (terms.curve) return (xOnCurve(terms, gamma, blockSize, charged) + tieSlack).toFixed(digits)
   return rounded(digits, factorOf(terms, blockSize), bits => ratioAt(terms, gamma, charged, bits))
 }
 
@@ -82,7 +92,7 @@ export function xOf(terms: TrustTerms, { gamma, blockSize }: TrustState, charged
  * Returns a new user's history, block by block; `charges` are the charged tokens of each. Trust starts anew after each
  * number of blocks in `pardons`, but the `gamma` of a row still counts all charges.
  */
-export function explain(terms: TrustTerms, charges: readonly number[], pardons: readonly number[] = []): TrustStep[] {
+export function explain(terms: CurveTerms, charges: readonly number[], pardons: readonly number[] = []): TrustStep[] {
   let trustState = initialTrust(terms)
   let gamma = 0
   return charges.map((beta, at) => {
@@ -105,11 +115,12 @@ export function explain(terms: TrustTerms, charges: readonly number[], pardons: 
 const keptMax = 1 << 18
 const kept = new Map<number, number>()
 
-function nextBlockSize(terms: TrustTerms, gamma: number, blockSize: number, charged: number): number {
+function nextBlockSize(terms: CurveTerms, gamma: number, blockSize: number, charged: number): number {
   const { w0, model, rounding } = terms
   if (charged === 0) return blockSize
   if (blockSize === 0 || gamma + charged > w0) return 0
   assert(blockSize <= w0, 'W never rises above W0')
+  if (terms.curve) return Math.floor(xOnCurve(terms, gamma, blockSize, charged) + wholeSlack)
   // the digits of a number in base W0 + 1, after a first one that distinguishes the terms; below 2^53
   const base = w0 + 1
   const first = w0 * 6 + trustModels[model] * 2 + roundings[rounding]
@@ -120,6 +131,16 @@ function nextBlockSize(terms: TrustTerms, gamma: number, blockSize: number, char
   if (kept.size >= keptMax) kept.clear()
   kept.set(name, next)
   return next
+}
+
+// A curve's values carry rounding errors. An x this close below a whole number counts as that number, and a decimal this
+// close below a tie counts as the tie. A curve that restates a model thus gives the model's figures.
+const wholeSlack = 1e-9
+const tieSlack = 1e-12
+
+function xOnCurve(terms: CurveTerms, gamma: number, blockSize: number, charged: number): number {
+  const curve = terms.curve!
+  return factorOf(terms, blockSize) * (curve[gamma + charged]! / curve[terms.rounding === 'carry' ? 0 : gamma]!)
 }
 
 /** A quotient whose parts are known within intervals. */

@@ -1,8 +1,9 @@
-// `mupib-proof/1` and `/2`: what the ledger decided about a record, a payment or a token.
+// `mupib-proof/1`, `/2` and `/3`: what the ledger decided about a record, a payment or a token.
 
 import { toHex } from '../bytes.ts'
 import { type Epochs, epochsOf } from '../charter/epochs.ts'
 import type { Digest } from '../crypto/hash.ts'
+import { counted } from '../formatting.ts'
 import type { Genesis } from '../genesis.ts'
 import { Members } from '../payment/members.ts'
 import { serialText } from '../payment/serial.ts'
@@ -37,14 +38,14 @@ interface VerifiedProof extends VerifiedFile {
   readonly token?: Record<string, unknown>
 }
 
-function tokenStatement(genesis: Genesis, token: TokenVerdict): string {
+function tokenSentence(genesis: Genesis, token: TokenVerdict): string {
   const serial = serialText(new Members(genesis), token.bank, token.publication, token.index)
   const use = token.use === 'none' ? '' : `, ${token.use}`
   const charged = token.charged ? '; the user answers for it' : ''
   return `token ${serial} ${reasonWords[token.reason]}, verdict ${token.verdict}${use}${charged}`
 }
 
-function paymentStatement({ payload, tokens }: TransactionVerdict): string {
+function paymentSentence({ payload, tokens }: TransactionVerdict): string {
   const valid = tokens.filter(({ verdict }) => verdict === '11').length
   const consumed = tokens.filter(({ use }) => use === 'consumed').length
   return `payment ${payload}: ${valid} of ${tokens.length} tokens are valid, ${consumed} consumed`
@@ -58,22 +59,13 @@ const closers = {
   expiry: 'since nobody claimed anything in time',
 } as const
 
-function channelStatement({
-  channel,
-  state,
-  index,
-  by,
-  paid,
-  returned,
-  windowEnd,
-  contestedAt,
-}: ChannelStatus): string {
+function channelSentence({ channel, state, index, by, paid, returned, windowEnd, contestedAt }: ChannelStatus): string {
   const until = isoTime(windowEnd)
   if (state === 'open') return `channel ${channel} is open; its vendor may claim until ${until}`
   if (state === 'closing')
-    return `channel ${channel} is closing: its client says after ${index} payments, and its vendor may prove more until ${until}`
+    return `channel ${channel} is closing: its client says after ${counted(index, 'payment')}, and its vendor may prove more until ${until}`
   const lie = contestedAt === undefined ? '' : `; the client had closed it at ${contestedAt}`
-  return `channel ${channel} is settled after ${index} payments, ${closers[by]}: ${paid} go to the vendor, ${returned} back to the client${lie}`
+  return `channel ${channel} is settled after ${counted(index, 'payment')}, ${closers[by]}: ${paid} go to the vendor, ${returned} back to the client${lie}`
 }
 
 function statementOf(genesis: Genesis, { record, transaction, token }: Proved): string {
@@ -81,10 +73,10 @@ function statementOf(genesis: Genesis, { record, transaction, token }: Proved): 
     // validators do not check the signature of a payment whose tokens are all valid (V8)
     const isSigned = !record.user || verifyPayload(transaction.payload, record.user.key, transaction.signature)
     const unsigned = isSigned ? '' : '; but the holder did not sign the payment, so no bank pays for it'
-    return `${token ? tokenStatement(genesis, token) : paymentStatement(transaction)}${unsigned}`
+    return `${token ? tokenSentence(genesis, token) : paymentSentence(transaction)}${unsigned}`
   }
   if (record.refusal !== undefined) return `the ledger refused this ${record.kind}: ${record.refusal}`
-  return record.channel ? channelStatement(record.channel) : `the ledger decided this ${record.kind}`
+  return record.channel ? channelSentence(record.channel) : `the ledger decided this ${record.kind}`
 }
 
 /** Checks a proof file. */

@@ -12,7 +12,7 @@ import { type Epochs, epochsOf } from '../charter/epochs.ts'
 import { signatureBytes } from '../crypto/keys.ts'
 import { MupibError } from '../errors.ts'
 import { createVerifier, isSameParty, partyOf } from '../evidence/verifier.ts'
-import type { Json } from '../formatting.ts'
+import { counted, type Json } from '../formatting.ts'
 import type { Genesis } from '../genesis.ts'
 import { type JsonField, parseStrictJson } from '../json.ts'
 import { limits } from '../limits.ts'
@@ -225,7 +225,7 @@ export function verifyTrustFile(text: string, file: string, known: Genesis | Epo
   const trust = trustOf(terms, gamma - pardoned)
   // a file may leave out later blocks
   const asOf = isoTime(decodeHeader(trusted.steps.at(-1)!.header).time)
-  const statement = `after ${history.length} blocks, the last of ${asOf}, γ of user ${user} is ${gamma}${pardons.length > 0 ? ` with ${pardoned} pardoned` : ''}, and W of ${auditor} is ${blockSize}`
+  const statement = `after ${counted(history.length, 'block')}, the last of ${asOf}, γ of user ${user} is ${gamma}${pardons.length > 0 ? ` with ${pardoned} pardoned` : ''}, and W of ${auditor} is ${blockSize}`
   const lines = [
     ['proved', statement],
     ['network', genesis.name],

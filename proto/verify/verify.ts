@@ -1,13 +1,14 @@
 // Verifies a file of any format, and explains what it proves.
-import { Epochs } from '../charter/epochs.ts'
+import { Epochs, epochsOf } from '../charter/epochs.ts'
 import { MupibError } from '../errors.ts'
-import { charteredEvidenceFormat, evidenceFormat } from '../evidence/evidence-file.ts'
+import { charteredEvidenceFormat, evidenceFormat, parseEvidence } from '../evidence/evidence-file.ts'
+import type { VerifiedEvidence } from '../evidence/kinds.ts'
+import { verifyEvidence } from '../evidence/verify.ts'
 import type { Genesis } from '../genesis.ts'
 import { parseStrictJson } from '../json.ts'
 import { limits } from '../limits.ts'
-import { charteredProofFormat, proofFormat } from '../proof.ts'
-import { verifyEvidenceFile } from './evidence-file.ts'
-import { type FileCheck, readForm, type Verified } from './format.ts'
+import { batchedProofFormat, charteredProofFormat, proofFormat, verifyProof } from '../proof.ts'
+import { type FileCheck, readForm, type Verified, type VerifiedFile } from './format.ts'
 import { verifyProofFile } from './proof-file.ts'
 import { charteredTrustFormat, trustFormat, verifyTrustFile } from './trust-file.ts'
 
@@ -16,6 +17,7 @@ const checks: ReadonlyMap<unknown, FileCheck> = new Map<string, FileCheck>([
   [evidenceFormat, verifyEvidenceFile],
   [trustFormat, verifyTrustFile],
   [charteredProofFormat, verifyProofFile],
+  [batchedProofFormat, verifyProofFile],
   [charteredEvidenceFormat, verifyEvidenceFile],
   [charteredTrustFormat, verifyTrustFile],
 ])
@@ -57,6 +59,30 @@ export function verifyText(
     ? `has ended: whoever has collected its keys could have forged this; the present epoch is ${known.present.number}`
     : 'has not ended, as far as the charters tell'
   return { result: { ...result, hasEnded }, lines: [...lines, ['epoch', `${epoch}, which ${state}`]] }
+}
+
+const doubt = 'a certificate in it is of an authority that was cut off, so a thief may have put this name on the key'
+
+/** Checks an evidence file, which shows who has cheated. */
+function verifyEvidenceFile(
+  text: string,
+  file: string,
+  known: Genesis | Epochs,
+): Verified<VerifiedFile & VerifiedEvidence> {
+  const { genesis } = epochsOf(known)
+  const evidence = readForm(parseEvidence, text, file)
+  const verified = verifyEvidence(evidence, known)
+  const certified = 'proof' in evidence.accusation && { epoch: verifyProof(evidence.accusation.proof, known).epoch }
+  const { guilty, charged } = verified
+  const lines = [
+    ['proved', verified.statement],
+    ['network', genesis.name],
+    ['kind', verified.kind.replaceAll('_', ' ')],
+    ['guilty', `${guilty.role} ${guilty.name}, key ${guilty.key}`],
+    ['charged', charged ? 'yes' : 'no'],
+    ...(verified.doubtful ? [['doubtful', doubt] as const] : []),
+  ] as const
+  return { result: { holds: true, network: genesis.name, ...certified, ...verified }, lines }
 }
 
 /** Reads the charters as a validator shows them at `GET /charters`. Throws `bad_input`. */

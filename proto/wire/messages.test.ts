@@ -10,6 +10,7 @@ import { errorCodes } from '../errors.ts'
 import { limits } from '../limits.ts'
 import { type RecordKind, recordKinds } from '../records.ts'
 import { arbitraryBytes, arbitraryDigest } from '../testing/arbitrary.ts'
+import { inBatch } from '../testing/batch.ts'
 import { arbitraryCertificate, createAnswer, decoded, digestOfName, expectCanonical } from '../testing/fixtures.ts'
 import {
   type ClientFrame,
@@ -17,6 +18,7 @@ import {
   decodeRecordAnswer,
   encodeClientFrame,
   encodeRecordAnswer,
+  submitPieces,
 } from './client-messages.ts'
 import {
   type ConsensusFrame,
@@ -64,6 +66,7 @@ const fetchResponse: fc.Arbitrary<FetchResponse> = fc.oneof(
   fc.constant({ type: 'range' as const, blocks: [], proof: undefined }),
   fc.record({ type: is('heldVotes'), held: maybe(fc.record({ view: safe, votes: many, proposal: maybe(some) })) }),
 )
+const { block: batched } = inBatch(digestOfName('network'), createAnswer(digestOfName('network')))
 const clientMessage = fc.oneof(
   fc.record({ type: is('submit'), record: some, sentToAll: fc.boolean(), answer: fc.boolean() }),
   fc.record({
@@ -72,6 +75,7 @@ const clientMessage = fc.oneof(
     state: fc.constantFrom('unknown' as const, 'held' as const, 'decided' as const),
   }),
   fc.record({ type: is('queryRecord'), digest: arbitraryDigest }),
+  fc.record({ type: is('watchRecord'), digest: arbitraryDigest }),
   fc.record({
     type: is('querySequence'),
     kind: fc.constantFrom(...kinds),
@@ -79,7 +83,10 @@ const clientMessage = fc.oneof(
     user: maybe(arbitraryBytes(32)),
   }),
   fc.record({ type: is('sequenceHead'), number: safe, digest: arbitraryDigest }),
-  fc.record({ type: is('answer'), answer: fc.constantFrom(createAnswer(digestOfName('network'), { blocksLater: 2 })) }),
+  fc.record({
+    type: is('answer'),
+    answer: fc.constantFrom(createAnswer(digestOfName('network'), { blocksLater: 2 }), batched),
+  }),
   fc.record({ type: is('follow'), fromHeight: safe, kinds: fc.subarray(kinds) }),
   fc.record({ type: is('followed'), height: safe }),
   fc.record({ type: is('fetchRecord'), digest: arbitraryDigest }),
@@ -295,4 +302,39 @@ describe('single values', () => {
     expect(read.message).toMatch(/^a \[2Jé+$/)
     expect(Buffer.byteLength(read.message)).toBeLessThanOrEqual(limits.messageBytes)
   })
+})
+
+describe("the path of a token block's batch", () => {
+  const { leaf } = batched.batch!
+  const path = [digestOfName('sibling')]
+  const withBatch = (changes: object) => ({ ...batched, batch: { leaf, index: 0, count: 1, path: [], ...changes } })
+
+  it('is read as it was written, and has one encoding', () => {
+    const last = withBatch({ index: limits.proposalRecords - 1, count: limits.proposalRecords, path })
+    for (const answer of [batched, last]) expect(decodeRecordAnswer(encodeRecordAnswer(answer))).toEqual(answer)
+    expectCanonical(decodeRecordAnswer, encodeRecordAnswer, encodeRecordAnswer({ ...last, transactionLeaves: [] }))
+  })
+
+  it.for([
+    ['no leaf', { leaf: new Uint8Array(0) }],
+    ['an index beyond any block', { index: limits.proposalRecords }],
+    ['a count beyond any block', { count: limits.proposalRecords + 1 }],
+    ['too many siblings', { path: Array(limits.merkleDepth + 1).fill(path[0]) }],
+  ] as const)('is refused with %s', ([, changes]) => {
+    expect(decoded(decodeRecordAnswer, encodeRecordAnswer(withBatch(changes)))).toHaveProperty('code')
+  })
+})
+
+it('writes a submission in pieces as it does whole, without copying the record', () => {
+  // The lengths of the record and of its envelope take another byte at 2^7 and 2^14.
+  const lengths = [2 ** 7, 2 ** 14].flatMap(edge => Array.from({ length: 9 }, (_, less) => edge - less))
+  for (const length of [1, ...lengths])
+    for (const id of [0, 1, 2 ** 32 - 1])
+      for (const flags of [0, 1, 2, 3]) {
+        const record = new Uint8Array(length).fill(7)
+        const frame = { type: 'submit', id, record, sentToAll: flags > 1, answer: flags % 2 === 1 } as const
+        const pieces = submitPieces(frame)
+        expect(toHex(concatBytes(...pieces))).toBe(toHex(encodeClientFrame(frame)))
+        expect(pieces[1]).toBe(record)
+      }
 })

@@ -70,6 +70,14 @@ export const fetchResponseRule: MessageRule = {
   5: inner({ 1: optional(wide), 2: many(limits.heldVotes, voteBytes), 3: optional(some(limits.frameBytes)) }),
 }
 
+const leafPath: FieldRule = { type: 'bytes', ...digestLimit(limits.merkleDepth), presence: 'plain' }
+const recordPath: MessageRule = {
+  1: some(recordLeafBytes),
+  2: number(limits.proposalRecords - 1),
+  3: number(limits.proposalRecords),
+  4: leafPath,
+}
+
 export const recordAnswerRule: MessageRule = {
   1: { type: 'bytes', min: headerBytes, max: headerBytes, unit: 1, presence: 'plain' },
   2: digest,
@@ -78,9 +86,10 @@ export const recordAnswerRule: MessageRule = {
   5: some(recordLeafBytes),
   6: number(limits.proposalRecords - 1),
   7: number(limits.proposalRecords),
-  8: { type: 'bytes', ...digestLimit(limits.merkleDepth), presence: 'plain' },
+  8: leafPath,
   9: many(limits.blockTransactions, transactionLeafBytes),
   10: some(finalityBytes),
+  11: optional(inner(recordPath)),
 }
 
 /** Charters in one frame. */
@@ -108,4 +117,5 @@ export const clientFrameRule: MessageRule = {
   15: inner({ 1: optional(some(limits.recordBytes)) }),
   16: choice(number(limits.epochs - 1)),
   17: inner({ 1: many(chartersAtOnce, limits.certifiedCharterBytes) }),
+  18: choice(digest),
 }

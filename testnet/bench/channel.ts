@@ -1,10 +1,10 @@
 // Measures payments per second in one channel, from a wallet in this process to a vendor of a local network.
 import { payIn } from '../../cli/channel/paying.ts'
 import { rounded } from '../../cli/terminal/statistics.ts'
-import { WalletChannels } from '../../node/wallet/channels/wallet-channels.ts'
+import { WalletChannels } from '../../node/extensions/channels/buyer/wallet-channels.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { limits } from '../../proto/limits.ts'
-import { openMarket, openUser } from '../load/market.ts'
+import { openNetworkClient, openUser } from '../load/network-client.ts'
 import { restartActor } from '../network/control.ts'
 import { type Actor, actorNamed, editConfig } from '../network/folders.ts'
 import { onScratchNetwork, type Progress } from '../network/network.ts'
@@ -39,7 +39,7 @@ export function benchChannel(
   return onScratchNetwork({ validators: 1, vendors }, progress, signal, async network => {
     const ending = new AbortController()
     try {
-      const home = await openUser(openMarket(network.files), 'client', BigInt(tills.length * payments))
+      const home = await openUser(openNetworkClient(network.files), 'client', BigInt(tills.length * payments))
       const rows: BenchRow[] = []
       for (const { name, ahead, lockBatch, way } of tills) {
         const pid = await restartWith(actorNamed(network.files, name), lockBatch)

@@ -1,12 +1,12 @@
 // Measures how long a till's claims take if all of its channels end at once. Its limit on channels assumes 50 ms for each
-// (node/till/channels/channel-offers.ts).
+// (node/extensions/channels/seller/channel-offers.ts).
 import { setTimeout as pause } from 'node:timers/promises'
 import { payIn } from '../../cli/channel/paying.ts'
 import { rounded } from '../../cli/terminal/statistics.ts'
-import { WalletChannels } from '../../node/wallet/channels/wallet-channels.ts'
+import { WalletChannels } from '../../node/extensions/channels/buyer/wallet-channels.ts'
 import type { Digest } from '../../proto/crypto/hash.ts'
 import { MupibError } from '../../proto/errors.ts'
-import { type Operator, openMarket, openUser, tillOperator } from '../load/market.ts'
+import { type Operator, openNetworkClient, openUser, tillOperator } from '../load/network-client.ts'
 import { actorNamed } from '../network/folders.ts'
 import { onScratchNetwork, type Progress } from '../network/network.ts'
 import type { BenchOptions, BenchRow } from './row.ts'
@@ -52,9 +52,9 @@ export function benchClaims(options: BenchOptions, progress: Progress, signal: A
   return onScratchNetwork({ validators, vendors: [vendor] }, progress, signal, async network => {
     const wallets: WalletChannels[] = []
     try {
-      const market = openMarket(network.files)
+      const networkClient = openNetworkClient(network.files)
       for (let client = 1; client <= clients; client++) {
-        const home = await openUser(market, `client-${client}`, BigInt(channelsOfClientMax))
+        const home = await openUser(networkClient, `client-${client}`, BigInt(channelsOfClientMax))
         wallets.push(await WalletChannels.open(home, signal))
       }
       progress(`opening channels for up to ${seconds} s`)

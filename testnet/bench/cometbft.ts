@@ -2,7 +2,8 @@
 // nothing and keeps its state in memory, so it shows the bare cost of consensus, networking and storing blocks.
 //
 // Our client sends each record to all validators and checks each proof. CometBFT's client sends a transaction to one node,
-// and asks one node for the next block every 2 ms.
+// and asks one node for the next block every 2 ms. Each load runs twice: with a transaction for each token block, and with
+// transactions about as large as our batches. The run that decides more tokens counts.
 import { execFile, spawn } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
@@ -15,10 +16,13 @@ import { inScratch } from '../network/scratch.ts'
 import { holdsWithin, pause } from '../shared/waiting.ts'
 import { type Measured, measure } from './load/bench-network.ts'
 import { tokensPerBlock } from './load/block-load.ts'
-import type { Contender } from './throughput.ts'
+import type { Contender, Throughput, ThroughputOptions } from './throughput.ts'
 
 /** The size of a benchmark's token block in mupib. CometBFT gets transactions of the same size. */
 export const transactionBytes = 9_371
+
+/** The token blocks that one large transaction stands for. It divides every number of blocks in flight but 1. */
+const batchedBlocks = 16
 
 /**
  * Settings that favour CometBFT: no pauses, no recheck, no index, no stored results, quick gossip. Each key is replaced
@@ -109,10 +113,10 @@ const keyBytes = 30
  * Returns values for transactions, in base64. Like our token blocks, they are made before the clock starts. They are random,
  * because CometBFT's store would compress a pattern, which it could not do with signatures.
  */
-const prepareValues = (): string[] =>
-  Array.from({ length: 4_096 }, () => {
-    const text = randomBytes(transactionBytes).toString('base64url')
-    return Buffer.from(text.slice(0, transactionBytes - keyBytes)).toString('base64')
+const prepareValues = (blocks: number): string[] =>
+  Array.from({ length: 4_096 / blocks }, () => {
+    const text = randomBytes(blocks * transactionBytes).toString('base64url')
+    return Buffer.from(text.slice(0, blocks * transactionBytes - keyBytes)).toString('base64')
   })
 
 /** Keeps transactions in flight for one measurement, and notes how long each took to be in a block. */
@@ -242,7 +246,7 @@ const nodeEnded = (): MupibError =>
   })
 
 function contenderAt(rpc: Rpc, nodes: number, startMeasuring: () => () => Measured, signal: AbortSignal): Contender {
-  const values = prepareValues()
+  const [single, batched] = [prepareValues(1), prepareValues(batchedBlocks)]
   const until = (holds: () => Promise<boolean>): Promise<boolean> =>
     holdsWithin(Number.POSITIVE_INFINITY, 50, () => {
       signal.throwIfAborted()
@@ -258,31 +262,40 @@ function contenderAt(rpc: Rpc, nodes: number, startMeasuring: () => () => Measur
     const height = (await rpc.height()) ?? 0
     await until(async () => ((await rpc.height()) ?? 0) >= height + 2)
   }
+  const measureWith = async (
+    blocks: number,
+    { seconds, warmUp, blocksInFlight }: ThroughputOptions,
+  ): Promise<Throughput> => {
+    await idle()
+    const [load, stop] = [new PeerLoad(rpc, nodes, blocks === 1 ? single : batched), new AbortController()]
+    const running = load.run(blocksInFlight / blocks, stop.signal)
+    try {
+      await pause(warmUp * 1_000, signal)
+      const [start, end] = [performance.now(), startMeasuring()]
+      await pause(seconds * 1_000, signal)
+      signal.throwIfAborted()
+      const measured = end()
+      stop.abort()
+      await running
+      const latenciesMs = await load.latencies(start, start + measured.seconds * 1_000)
+      return { ...measured, tokens: latenciesMs.length * blocks * tokensPerBlock, latenciesMs }
+    } finally {
+      stop.abort()
+    }
+  }
   return {
     async warmUp(blocks, blocksInFlight) {
       await idle()
       const start = performance.now()
-      await new PeerLoad(rpc, nodes, values).run(blocksInFlight, signal, blocks)
+      await new PeerLoad(rpc, nodes, single).run(blocksInFlight, signal, blocks)
       signal.throwIfAborted()
       return (performance.now() - start) / 1_000
     },
-    async measure({ seconds, warmUp, blocksInFlight }) {
-      await idle()
-      const [load, stop] = [new PeerLoad(rpc, nodes, values), new AbortController()]
-      const running = load.run(blocksInFlight, stop.signal)
-      try {
-        await pause(warmUp * 1_000, signal)
-        const [start, end] = [performance.now(), startMeasuring()]
-        await pause(seconds * 1_000, signal)
-        signal.throwIfAborted()
-        const measured = end()
-        stop.abort()
-        await running
-        const latenciesMs = await load.latencies(start, start + measured.seconds * 1_000)
-        return { ...measured, tokens: latenciesMs.length * tokensPerBlock, latenciesMs }
-      } finally {
-        stop.abort()
-      }
+    async measure(options) {
+      const alone = await measureWith(1, options)
+      if (options.blocksInFlight % batchedBlocks !== 0) return alone
+      const together = await measureWith(batchedBlocks, options)
+      return together.tokens / together.seconds > alone.tokens / alone.seconds ? together : alone
     },
   }
 }

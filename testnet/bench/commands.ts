@@ -8,7 +8,7 @@ import { timeIn } from '../../cli/terminal/durations.ts'
 import type { Output } from '../../cli/terminal/output.ts'
 import { outputFolder, writeOutput } from '../../cli/terminal/output-paths.ts'
 import { type Command, wholeNumber } from '../../cli/terminal/program.ts'
-import { interruptible } from '../../node/common/runtime/interrupt.ts'
+import { interruptible } from '../../node/platform/runtime/interrupt.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { toJson } from '../../proto/formatting.ts'
 import { environment, environmentText } from '../shared/environment.ts'
@@ -56,6 +56,7 @@ export function addBenchCommand(program: Command): void {
       'of purchases: what each costs, paid with denominations (default: 5, without them)',
       wholeNumber(1, 1_000_000),
     )
+    .option('--users <n>', 'of purchases: how many buy at once (default: 32)', wholeNumber(1, 1_000))
     .option('--no-denominations', 'of purchases: pay --price with tokens of the base value, for comparison')
     .option('--group-commit', "of purchases: turn on the auditors' setting groupCommit, as in production")
     .option('--calls <n>', 'of paywall: paid calls over which to watch its memory', wholeNumber(100, 10_000_000))

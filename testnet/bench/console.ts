@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import { availableParallelism } from 'node:os'
 import { createInterface } from 'node:readline'
 import { rounded } from '../../cli/terminal/statistics.ts'
-import { sum } from '../../node/common/runtime/lists.ts'
+import { sum } from '../../node/platform/runtime/lists.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Progress } from '../network/network.ts'
 import { cpuCounter } from '../network/process-table.ts'
@@ -77,7 +77,7 @@ export async function benchConsole(
     const seconds = turns.length * (turnSeconds + settleSeconds)
     const blocksPerUser = Math.ceil((seconds * blocksPerSecondMax) / users)
     const blocks = await bench.prepare(users, blocksPerUser, tokensPerBlock, progress)
-    const load = new BlockLoad(bench.auditor, blocks.values(), {
+    const load = new BlockLoad(bench.batches, blocks.values(), {
       inFlight: blocksInFlight,
       preparedPerSecond: blocksPerSecondMax,
     })

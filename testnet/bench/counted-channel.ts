@@ -1,14 +1,5 @@
 // Runs both ends of a channel in one process, with the real rules, and counts each party's cryptographic operations.
 
-import { channelLimits } from '../../node/common/channel/limits.ts'
-import { type ClientMessage, encodeMessage, type VendorMessage } from '../../node/common/channel/messages.ts'
-import {
-  newVendor,
-  stepVendor,
-  type VendorContext,
-  type VendorEvent,
-  type VendorState,
-} from '../../node/till/channels/vendor-rules.ts'
 import {
   type ClientContext,
   type ClientEffect,
@@ -18,8 +9,17 @@ import {
   noItem,
   startPayment,
   stepClient,
-} from '../../node/wallet/channels/client-rules.ts'
-import { linkOf, type Payment } from '../../proto/channel/payment.ts'
+} from '../../node/extensions/channels/buyer/client-rules.ts'
+import { channelLimits } from '../../node/extensions/channels/limits.ts'
+import { type ClientMessage, encodeMessage, type VendorMessage } from '../../node/extensions/channels/messages.ts'
+import {
+  newVendor,
+  stepVendor,
+  type VendorContext,
+  type VendorEvent,
+  type VendorState,
+} from '../../node/extensions/channels/seller/vendor-rules.ts'
+import { type ChannelPayment, linkOf } from '../../proto/channel/payment.ts'
 import { type PaywordHashes, paywordHashes } from '../../proto/channel/payword.ts'
 import { PaywordChain } from '../../proto/channel/payword-chain.ts'
 import {
@@ -219,7 +219,7 @@ export class CountedChannel {
   readonly #suite: LockSuite
   readonly #client: ClientContext
   readonly #vendor: VendorContext
-  readonly #stored = new Map<number, Payment>()
+  readonly #stored = new Map<number, ChannelPayment>()
   #clientState: ClientState
   #vendorState: VendorState = newVendor
   #bytes: number

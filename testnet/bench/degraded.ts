@@ -3,10 +3,10 @@
 
 import { rounded } from '../../cli/terminal/statistics.ts'
 import { killActor } from '../network/control.ts'
+import { readMetrics } from '../network/metrics.ts'
 import type { Progress } from '../network/network.ts'
 import { onBenchNetwork } from './load/bench-network.ts'
 import { BlockLoad, tokensPerBlock } from './load/block-load.ts'
-import { readMetrics } from './metrics.ts'
 import type { BenchOptions, BenchRow } from './row.ts'
 import { blocksFor } from './throughput.ts'
 
@@ -40,7 +40,7 @@ export async function benchDegraded(
     const [dead, ...survivors] = bench.network.files.validators.toReversed()
     const http = (name: string): string => bench.network.processes.get(name)!.run.http
     const endsNow = (): Promise<ViewEnds[]> => Promise.all(survivors.map(({ name }) => viewEndsOf(http(name))))
-    const load = new BlockLoad(bench.auditor, blocks.values(), { inFlight: blocksInFlight })
+    const load = new BlockLoad(bench.batches, blocks.values(), { inFlight: blocksInFlight })
     progress(`submitting to all for ${options.warmUp} + ${seconds} s, ${blocksInFlight} blocks in flight`)
     await load.pass(options.warmUp, signal)
     const whole = await load.rate(seconds, signal)

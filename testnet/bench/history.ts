@@ -2,14 +2,14 @@
 // network. The networks take short turns under the same load, because a machine's speed varies within a minute.
 import { randomFillSync } from 'node:crypto'
 import { percentile, rounded } from '../../cli/terminal/statistics.ts'
-import { unlessAborted } from '../../node/common/runtime/interrupt.ts'
-import { partsOf } from '../../node/common/runtime/parts.ts'
+import { unlessAborted } from '../../node/platform/runtime/interrupt.ts'
+import { partsOf } from '../../node/platform/runtime/parts.ts'
 import { limits } from '../../proto/limits.ts'
+import { readMetrics } from '../network/metrics.ts'
 import type { Progress } from '../network/network.ts'
 import { peakMemoryBytes } from '../network/process-table.ts'
 import { type BenchNetwork, networkCpu, openBenchNetwork } from './load/bench-network.ts'
 import { BlockLoad, prepareBlocks, tokensPerBlock } from './load/block-load.ts'
-import { readMetrics } from './metrics.ts'
 import type { BenchOptions, BenchRow } from './row.ts'
 import { fullLoad, perMillion } from './throughput.ts'
 
@@ -45,7 +45,7 @@ async function takeTurns(
   for (let turn = from; turn < to; turn++) {
     for (const [at, { bench, turns }] of order) {
       const end = bench.measure()
-      const load = new BlockLoad(bench.auditor, turns[turn]!.values(), { inFlight: blocksInFlight })
+      const load = new BlockLoad(bench.batches, turns[turn]!.values(), { inFlight: blocksInFlight })
       await unlessAborted(signal, load.ended)
       rates[at]!.push((load.decided * tokensPerBlock) / end().seconds)
     }

@@ -2,9 +2,9 @@
 
 import { setMaxListeners } from 'node:events'
 import { rounded } from '../../cli/terminal/statistics.ts'
-import type { LedgerClient } from '../../node/common/ledger-client/types.ts'
-import { unlessAborted } from '../../node/common/runtime/interrupt.ts'
-import { decodeRecord } from '../../proto/records.ts'
+import type { BlockBatcher } from '../../node/party/ledger-client/batcher.ts'
+import { unlessAborted } from '../../node/platform/runtime/interrupt.ts'
+import { decodeRecord, type SignedRecord, type TokenBlock } from '../../proto/records.ts'
 import type { Progress } from '../network/network.ts'
 import { pause, whenPassed } from '../shared/waiting.ts'
 import { assertAllValid, onBenchNetwork } from './load/bench-network.ts'
@@ -29,7 +29,7 @@ export async function benchLatency(
     const perUser = Math.ceil((recordsPerSecondMax * (options.warmUp + options.seconds) + steady) / users)
     const blocks = await bench.prepare(users, perUser, tokensPerBlock, progress)
     progress(`submitting one record at a time for ${options.seconds} s`)
-    const load = new BlockLoad(bench.auditor, blocks.slice(0, -steady).values(), {
+    const load = new BlockLoad(bench.batches, blocks.slice(0, -steady).values(), {
       inFlight: 1,
       preparedPerSecond: recordsPerSecondMax,
     })
@@ -38,7 +38,7 @@ export async function benchLatency(
     await load.stop(signal)
     const detail = `${options.validators} validators, idle, ${times.length} records of ${tokensPerBlock} tokens`
     progress(`submitting ${steadyRate} records a second for ${options.seconds} s`)
-    const open = await submitSteadily(bench.auditor, blocks.slice(load.decided, load.decided + steady), signal)
+    const open = await submitSteadily(bench.batches, blocks.slice(load.decided, load.decided + steady), signal)
     return [
       ...latencyRows('verdict, submit to verified proof', times, detail),
       ...latencyRows('verdict, open loop', open, `${steadyRate} records/s, ${open.length} records`),
@@ -51,7 +51,7 @@ export async function benchLatency(
  * counts against every block that it delays.
  */
 async function submitSteadily(
-  client: LedgerClient,
+  batches: BlockBatcher,
   blocks: readonly Uint8Array[],
   signal: AbortSignal,
 ): Promise<number[]> {
@@ -61,7 +61,7 @@ async function submitSteadily(
     blocks.map(async (bytes, place) => {
       const dueMs = (place * 1_000) / steadyRate
       await whenPassed(start, dueMs, signal)
-      assertAllValid(await client.submit(decodeRecord(bytes)))
+      assertAllValid(await batches.submit(decodeRecord(bytes) as SignedRecord<TokenBlock>))
       return performance.now() - start - dueMs
     }),
   )

@@ -2,7 +2,7 @@
 // after the other on one core, by the same rules as over a stream; stores, wire and ledger are left out (channel bench has the first two).
 import { setImmediate } from 'node:timers/promises'
 import { rounded } from '../../cli/terminal/statistics.ts'
-import { sum } from '../../node/common/runtime/lists.ts'
+import { sum } from '../../node/platform/runtime/lists.ts'
 import { type LockSuiteName, lockSuites } from '../../proto/channel/terms.ts'
 import type { Progress } from '../network/network.ts'
 import { CountedChannel, type Counts, countedCalls, type Party } from './counted-channel.ts'

@@ -7,11 +7,11 @@ import { join } from 'node:path'
 import { percentile, rounded } from '../../cli/terminal/statistics.ts'
 import { createVendor } from '../../cli/till/create.ts'
 import { createWallet } from '../../cli/wallet/operations.ts'
-import { shutDown } from '../../node/common/runtime/shut-down.ts'
+import { clientScheme, publicWallet } from '../../node/extensions/paywall/buyer/open-wallet.ts'
+import type { PayingFetch, Wallet } from '../../node/extensions/paywall/buyer/public-types.ts'
+import { FullWallet } from '../../node/extensions/wallet.ts'
+import { shutDown } from '../../node/platform/runtime/shut-down.ts'
 import { openWalletHome } from '../../node/wallet/home.ts'
-import { clientScheme, publicWallet } from '../../node/wallet/http/open-wallet.ts'
-import type { PayingFetch, Wallet } from '../../node/wallet/http/public-types.ts'
-import { WalletCore } from '../../node/wallet/wallet.ts'
 import { toHex } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { certificateToText } from '../../proto/payment/certificate-text.ts'
@@ -31,7 +31,7 @@ const buyers = 8
 const memorySamples = 5
 
 interface Buyer {
-  readonly core: WalletCore
+  readonly core: FullWallet
   readonly wallet: Wallet
   readonly pay: PayingFetch
 }
@@ -42,7 +42,7 @@ async function openBuyer(files: NetworkFiles, name: string): Promise<Buyer> {
   const bank = bankOperator(files)
   await bank('POST', '/accounts', { certificate: certificateToText(home.certificate) })
   await bank('POST', '/deposits', { account: toHex(home.key.publicKey), amount: 10n ** 9n, reference: name })
-  const core = await WalletCore.open({ home })
+  const core = await FullWallet.open({ home })
   const wallet = publicWallet(core)
   return { core, wallet, pay: wallet.fetch({ maxPrice: tokensPerCall, topUp }) }
 }

@@ -1,8 +1,8 @@
 // Benchmarks this ledger and another in alternating rounds, so that changes in the machine's speed affect both alike.
 
 import { percentile, rounded } from '../../cli/terminal/statistics.ts'
-import { unlessAborted } from '../../node/common/runtime/interrupt.ts'
-import { sum } from '../../node/common/runtime/lists.ts'
+import { unlessAborted } from '../../node/platform/runtime/interrupt.ts'
+import { sum } from '../../node/platform/runtime/lists.ts'
 import type { Progress } from '../network/network.ts'
 import { onCometbft, runCometbft } from './cometbft.ts'
 import { type BenchNetwork, networkCpu, onBenchNetwork } from './load/bench-network.ts'
@@ -112,7 +112,7 @@ function ledgerOf(bench: BenchNetwork, blocks: readonly Uint8Array[], signal: Ab
     async warmUp(count, inFlight) {
       unused = blocks.slice(count).values()
       const start = performance.now()
-      await unlessAborted(signal, new BlockLoad(bench.auditor, blocks.slice(0, count).values(), { inFlight }).ended)
+      await unlessAborted(signal, new BlockLoad(bench.batches, blocks.slice(0, count).values(), { inFlight }).ended)
       return (performance.now() - start) / 1_000
     },
     measure: options => measureThroughput(bench, unused, options, signal),

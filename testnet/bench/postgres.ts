@@ -3,10 +3,10 @@ import { randomBytes } from 'node:crypto'
 import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { percentile, rounded } from '../../cli/terminal/statistics.ts'
-import { ownStore } from '../../node/common/postgres/ownership.ts'
-import type { WriteOp } from '../../node/common/storage/database.ts'
+import { ownStore } from '../../node/extensions/postgres/ownership.ts'
+import type { WriteOp } from '../../node/platform/storage/database.ts'
 import { closeAll, openCustomers } from '../load/customers.ts'
-import { openMarket } from '../load/market.ts'
+import { openNetworkClient } from '../load/network-client.ts'
 import { killActor, killUnder, pauseActor, restartActor } from '../network/control.ts'
 import type { Actor, NetworkFiles } from '../network/folders.ts'
 import { onScratchNetwork, type Progress } from '../network/network.ts'
@@ -43,18 +43,18 @@ async function compareRates(
 
 /** Stops each owner once by kill -9 and once by SIGSTOP, and times the next withdrawal and purchase. */
 async function timeTakeovers(files: NetworkFiles, progress: Progress, signal: AbortSignal): Promise<BenchRow[]> {
-  const market = openMarket(files)
-  const plan = { name: 'user', purchases: [], isHonest: true, tokens: 1, money: 1_000n * market.tokenValue }
+  const networkClient = openNetworkClient(files)
+  const plan = { name: 'user', purchases: [], isHonest: true, tokens: 1, money: 1_000n * networkClient.tokenValue }
   const pairs: Actor[][] = []
   for (const first of [files.bank, files.auditor]) pairs.push([first, await addSecondMachine(files, first)])
-  const customers = await openCustomers(market, [plan], 60_000)
+  const customers = await openCustomers(networkClient, [plan], 60_000)
   const { shopper } = customers[0]!
   const purchase = {
     time: 0,
     user: plan.name,
     vendor: files.vendors[0]!.name,
     item: 'product',
-    price: market.tokenValue,
+    price: networkClient.tokenValue,
   }
   const buys = async (): Promise<boolean> => {
     const hasTokens = await shopper.withdraw(1).then(

@@ -1,10 +1,11 @@
 // Measures purchases through bank, auditor and vendors: the highest rate, and the latency at a quarter of it.
 import { rounded } from '../../cli/terminal/statistics.ts'
-import { sum } from '../../node/common/runtime/lists.ts'
+import type { BlockBatcher } from '../../node/party/ledger-client/batcher.ts'
+import { sum } from '../../node/platform/runtime/lists.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { limits } from '../../proto/limits.ts'
 import { type CustomerPlan, closeAll, openCustomers } from '../load/customers.ts'
-import { type Market, openMarket } from '../load/market.ts'
+import { type NetworkClient, openNetworkClient } from '../load/network-client.ts'
 import { type Customer, shop } from '../load/shop.ts'
 import { type Outcome, sinceDueMs } from '../load/shopper.ts'
 import type { Purchase } from '../load/trace/trace.ts'
@@ -13,7 +14,6 @@ import { pause } from '../shared/waiting.ts'
 import { type Measured, measure } from './load/bench-network.ts'
 import { type BenchOptions, type BenchRow, latencyRows } from './row.ts'
 
-const users = 32
 const vendors = numbered('vendor', 2)
 const deadlineMs = 60_000
 
@@ -29,17 +29,17 @@ interface Pricing {
  * purchases.
  */
 const purseOf = (user: number, { price, denominations }: Pricing): number =>
-  denominations ? (40 + 2 * user) * price : Math.max(200 + 10 * user, 3 * price)
+  denominations ? (40 + 2 * (user % 32)) * price : Math.max(200 + 10 * (user % 32), 3 * price)
 
 /** Yields a user's purchases without end. `time` is the purchase's index among those of all users. */
-function* purchases(user: number, price: bigint): Generator<Purchase> {
+function* purchases(user: number, users: number, price: bigint): Generator<Purchase> {
   for (let place = user; ; place += users) {
     const vendor = vendors[place % vendors.length]!
     yield { time: place, user: `user-${user + 1}`, vendor, item: 'product', price, behaviour: 'honest' }
   }
 }
 
-const plansOf = ({ tokenValue, files }: Market, pricing: Pricing): CustomerPlan[] =>
+const plansOf = ({ tokenValue, files }: NetworkClient, users: number, pricing: Pricing): CustomerPlan[] =>
   Array.from({ length: users }, (_, user) => ({
     name: `user-${user + 1}`,
     // `buyFor` supplies the purchases for each measurement.
@@ -60,7 +60,7 @@ async function buyFor(
 ): Promise<{ readonly delivered: readonly Outcome[]; readonly measured: Measured }> {
   const ending = new AbortController()
   const outcomes: Outcome[] = []
-  const customers = opened.map(({ shopper }, user) => ({ shopper, purchases: purchases(user, price) }))
+  const customers = opened.map(({ shopper }, user) => ({ shopper, purchases: purchases(user, opened.length, price) }))
   const start = performance.now()
   const shopping = shop(customers, {
     atOnce: rate === undefined ? 1 : 16,
@@ -82,13 +82,34 @@ async function buyFor(
   return { delivered: outcomes.slice(first, rate === undefined ? last : undefined), measured }
 }
 
+/** Returns how full the auditors' batches have been since their start. */
+async function batchesRow({ auditors }: NetworkClient): Promise<BenchRow> {
+  const statuses = await Promise.all(
+    [...auditors.values()].map(ask => ask<{ batches: BlockBatcher['sent'] }>('GET', '/status')),
+  )
+  const total = (of: keyof BlockBatcher['sent']): number => sum(statuses.map(({ batches }) => batches[of]))
+  const count = Math.max(1, total('batches'))
+  const detail = `${total('batches')} batches, with ${rounded(total('tokens') / count)} tokens on average`
+  return { operation: 'token blocks in a batch', value: rounded(total('blocks') / count, 2), unit: 'blocks', detail }
+}
+
 /** Returns purchases per second, the CPU time of each process for one, and the latency at a quarter of that rate. */
 export function benchPurchases(
   options: BenchOptions & { readonly postgres?: string | undefined },
   progress: Progress,
   signal: AbortSignal,
 ): Promise<BenchRow[]> {
-  const { seconds, warmUp, validators, auditors = 1, price, denominations = true, postgres, groupCommit } = options
+  const {
+    seconds,
+    warmUp,
+    validators,
+    auditors = 1,
+    users = 32,
+    price,
+    denominations = true,
+    postgres,
+    groupCommit,
+  } = options
   const pricing = { price: price ?? 5, denominations: price !== undefined && denominations }
   if (!pricing.denominations && pricing.price > limits.paymentTokens)
     throw new MupibError('usage', `without denominations, a price is at most ${limits.paymentTokens}`)
@@ -96,10 +117,10 @@ export function benchPurchases(
   return onScratchNetwork(wanted, progress, signal, async network => {
     let customers: readonly Customer[] = []
     try {
-      const market = openMarket(network.files)
-      const at = { network, price: BigInt(pricing.price) * market.tokenValue }
+      const networkClient = openNetworkClient(network.files)
+      const at = { network, price: BigInt(pricing.price) * networkClient.tokenValue }
       progress(`${users} users get tokens`)
-      customers = await openCustomers(market, plansOf(market, pricing), deadlineMs)
+      customers = await openCustomers(networkClient, plansOf(networkClient, users, pricing), deadlineMs)
       progress(`buying for ${seconds} s as fast as purchases are answered`)
       const { delivered, measured } = await buyFor(customers, at, { seconds, warmUp }, undefined, signal)
       const rate = delivered.length / measured.seconds
@@ -110,6 +131,7 @@ export function benchPurchases(
       const about = `${validators} validators, ${users} users, ${each}, ${rounded(measured.seconds)} s`
       const cpuMs = (cpu: number): number => rounded((cpu * 1_000) / delivered.length, 2)
       const all = sum(measured.cpu.values())
+      const batches = await batchesRow(networkClient)
       progress(`buying for ${seconds} s at a quarter of that rate`)
       const calm = await buyFor(customers, at, { seconds, warmUp: 2 }, rate / 4, signal)
       const times = calm.delivered.map(sinceDueMs)
@@ -121,6 +143,7 @@ export function benchPurchases(
           value: cpuMs(cpu),
           unit: 'ms',
         })),
+        batches,
         ...latencyRows(
           'purchase, due to delivered',
           times,

@@ -2,6 +2,7 @@
 // sale into their stores so many times, and asks the restarted services. Gives each service's processor time for a
 // command, and its slowest reply to a probe meanwhile. Needs Linux.
 // Run: node testnet/bench/reports.bench.ts 20000 200000
+
 import { spawn } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
@@ -9,17 +10,18 @@ import * as fs from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
-import { Context } from '../../node/auditor/context.ts'
+import { AuditorContext, type Change } from '../../node/auditor/context.ts'
 import { openAuditorHome } from '../../node/auditor/home.ts'
-import { booking, saleBooking } from '../../node/auditor/settlement/journal.ts'
+import { saleBooking } from '../../node/auditor/settlement/journal.ts'
 import { depositEvent } from '../../node/bank/accounts/accounts.ts'
-import { withStore } from '../../node/bank/accounts/books.ts'
 import { openBankHome } from '../../node/bank/home.ts'
-import { runningService } from '../../node/common/party/party-home.ts'
-import { openPartyStore } from '../../node/common/party/party-store.ts'
-import type { WriteOp } from '../../node/common/storage/database.ts'
-import { openLevelDatabase } from '../../node/common/storage/level-database.ts'
-import { openVendorHome, vendorFolder } from '../../node/till/home.ts'
+import { auditorExtensions } from '../../node/extensions/auditor.ts'
+import { withStore } from '../../node/extensions/bank.ts'
+import { openVendorHome } from '../../node/extensions/till.ts'
+import { runningService } from '../../node/party/party-home.ts'
+import { openPartyStore } from '../../node/party/party-store.ts'
+import { openLevelDatabase } from '../../node/platform/storage/level-database.ts'
+import { vendorFolder } from '../../node/till/home.ts'
 import { VendorStore } from '../../node/till/store.ts'
 import { bytesOfHex } from '../../proto/bytes.ts'
 import { createAmount } from '../../proto/money.ts'
@@ -35,16 +37,21 @@ const digests = (): string[] => Array.from({ length: atOnce }, () => randomBytes
 async function fill(dir: string, times: number): Promise<void> {
   const home = openVendorHome(dir, vendor)
   const till = new VendorStore(await openLevelDatabase(home.store, { genesisHash: bytesOfHex(home.network) }))
-  const auditor = new Context(openAuditorHome(dir), await openPartyStore(openAuditorHome(dir)), () => {})
+  const auditor = new AuditorContext(
+    openAuditorHome(dir),
+    await openPartyStore(openAuditorHome(dir), { extensions: auditorExtensions }),
+    () => {},
+  )
   await auditor.journal.load()
   const sale = (await till.newest(1))[0]!
   const [presented, settled] = [auditor.store.payments.presented(sale.digest)!, auditor.money.settlement(sale.digest)!]
   // A till would replay recent transfers to the restarted bank, and that would count as the cost of the answers.
   const old = { ...sale, takenAt: 1, transfer: undefined }
   const earlier = { ...presented, payment: { ...presented.payment, time: Date.now() - 86_400_000 } }
-  const rowsOf = (payload: string): WriteOp[] => [
+  const rowsOf = (payload: string): Change['operations'] => [
     ...auditor.store.payments.putPresented(payload, earlier, 'auditor'),
-    booking(auditor.money.putSettlement({ ...settled, payload }), saleBooking({ ...settled, payload }), undefined),
+    auditor.money.putSettlement({ ...settled, payload }),
+    saleBooking({ ...settled, payload }),
   ]
   await withStore(openBankHome(dir), async bank => {
     const account = bank.accounts.accountNamed('vendor', vendor)!

@@ -3,7 +3,7 @@
 import { cpSync, rmSync } from 'node:fs'
 import * as path from 'node:path'
 import { rounded } from '../../cli/terminal/statistics.ts'
-import { getJson } from '../../node/common/http/exchange.ts'
+import { getJson } from '../../node/platform/http/exchange.ts'
 import { snapshotNode } from '../../node/validator/snapshots/operations.ts'
 import { zeroDigest } from '../../proto/crypto/hash.ts'
 import { assert, MupibError } from '../../proto/errors.ts'

@@ -2,7 +2,7 @@
 
 import { type Column, table } from '../../cli/terminal/output.ts'
 import { percentile, rounded } from '../../cli/terminal/statistics.ts'
-import { csv } from '../../node/common/runtime/csv.ts'
+import { csv } from '../../node/platform/runtime/csv.ts'
 
 export interface BenchOptions {
   /** How long it measures; some do so more than once. */
@@ -12,6 +12,8 @@ export interface BenchOptions {
   readonly validators: number
   /** Processes among which the users of `purchases` are divided; default 1. */
   readonly auditors?: number
+  /** The buyers of `purchases`; default 32. */
+  readonly users?: number
   /** The price of each of `purchases`, in base values; default 5, paid without denominations. */
   readonly price?: number
   /** False pays a given price with tokens of the base value, for comparison. */
@@ -50,12 +52,14 @@ export const benchTable = (rows: readonly BenchRow[]): string => table(rows, col
 
 export const benchCsv = (rows: readonly BenchRow[]): string =>
   csv(
-    rows.map(({ operation, value, unit, cpuSecondsPerMillionTokens, detail }) => ({
+    rows.map(({ operation, value, unit, cpuSecondsPerMillionTokens, detail, place }) => ({
       operation,
       value,
       unit,
-      cpuSecondsPerMillionTokens,
+      cpu_s_per_million_tokens: cpuSecondsPerMillionTokens,
       detail,
+      varied: place?.varied,
+      x: place?.x,
     })),
   )
 

@@ -51,6 +51,7 @@ const ignoring: Readonly<Record<keyof BenchOptions, readonly string[]>> = {
   validators: ['scaling', 'engines', 'locks', 'channel', 'crypto'],
   auditors: benchNames.filter(name => name !== 'purchases'),
   tokens: benchNames.filter(name => name !== 'sync'),
+  users: benchNames.filter(name => name !== 'purchases'),
   price: benchNames.filter(name => name !== 'purchases'),
   denominations: benchNames.filter(name => name !== 'purchases'),
   groupCommit: benchNames.filter(name => name !== 'purchases'),

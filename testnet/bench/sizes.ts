@@ -3,8 +3,8 @@
 import { readFileSync } from 'node:fs'
 import * as path from 'node:path'
 import { rounded } from '../../cli/terminal/statistics.ts'
-import { folderBytes } from '../../node/common/runtime/files.ts'
-import { unlessAborted } from '../../node/common/runtime/interrupt.ts'
+import { folderBytes } from '../../node/platform/runtime/files.ts'
+import { unlessAborted } from '../../node/platform/runtime/interrupt.ts'
 import { pruneNode } from '../../node/validator/snapshots/operations.ts'
 import { stopActor } from '../network/control.ts'
 import type { NetworkFiles } from '../network/folders.ts'
@@ -47,7 +47,7 @@ export async function benchSizes(options: BenchOptions, progress: Progress, sign
     const tokens = blocks.length * tokensPerBlock
     progress(`submitting ${tokens} tokens`)
     const before = loopbackBytes()
-    const load = new BlockLoad(bench.auditor, blocks.values(), { inFlight: blocksInFlight })
+    const load = new BlockLoad(bench.batches, blocks.values(), { inFlight: blocksInFlight })
     await unlessAborted(signal, load.ended)
     const sent = before === undefined ? undefined : loopbackBytes()! - before
     const stores = await Promise.all(

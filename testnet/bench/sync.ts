@@ -3,8 +3,8 @@
 
 import { nodeEvents } from '../../cli/terminal/node-events.ts'
 import { rounded } from '../../cli/terminal/statistics.ts'
-import { getJson } from '../../node/common/http/exchange.ts'
-import { deadline } from '../../node/common/runtime/deadline.ts'
+import { getJson } from '../../node/platform/http/exchange.ts'
+import { deadline } from '../../node/platform/runtime/deadline.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { killActor, restartActor } from '../network/control.ts'
 import type { Progress } from '../network/network.ts'
@@ -38,7 +38,7 @@ export async function benchSync(options: BenchOptions, progress: Progress, signa
     const absent = validators.at(-1)!
     await killActor(absent)
     progress(`submitting for ${options.warmUp} + ${options.seconds} s while ${absent.name} is away`)
-    const load = new BlockLoad(bench.auditor, blocks.values(), { ...fullLoad, inFlight: blocksInFlight })
+    const load = new BlockLoad(bench.batches, blocks.values(), { ...fullLoad, inFlight: blocksInFlight })
     await load.pass(options.warmUp, signal)
     const live = await load.rate(options.seconds, signal)
     await load.stop(signal)
@@ -80,7 +80,7 @@ export function benchSyncLive(
     const onDecided = (answer: { readonly height: number }): void => {
       height = answer.height
     }
-    const load = new BlockLoad(bench.auditor, blocks.values(), {
+    const load = new BlockLoad(bench.batches, blocks.values(), {
       inFlight: 1,
       restMs: latencyMs => 1_000 / preparedPerSecond - latencyMs,
       onDecided,

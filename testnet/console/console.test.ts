@@ -5,21 +5,23 @@ import type { AddressInfo } from 'node:net'
 import * as path from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { gzipSync } from 'node:zlib'
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import type { Now } from '../../cli/console/api.ts'
 import { bundlePage } from '../../cli/console/bundle.ts'
 import { openConsole } from '../../cli/console/console.ts'
 import type { ConsoleServer } from '../../cli/console/server.ts'
+import type { SpreadRow } from '../../cli/node/spread.ts'
 import { Browser, chromium, chromiumNote } from '../../cli/testing/browser.ts'
-import { readRunFile } from '../../node/common/runtime/run-file.ts'
+import { readRunFile } from '../../node/platform/runtime/run-file.ts'
 import { eventually } from '../../node/testing/waiting.ts'
 import { parseCurrency } from '../../proto/money.ts'
 import { parseManifest } from '../experiments/file/parse.ts'
+import type { ExperimentReport } from '../experiments/report.ts'
 import { bankOperator } from '../network/accounts.ts'
-import { killActor, restartActor } from '../network/control.ts'
+import { killActor, restartActor, resumeActor } from '../network/control.ts'
+import { FaultProxyClient } from '../network/fault-proxy/client.ts'
 import { actorNamed } from '../network/folders.ts'
 import { type RunningNetwork, upNetwork } from '../network/network.ts'
-import { RelayClient } from '../network/relay/client.ts'
 import { openScratch, type Scratch } from '../network/scratch.ts'
 import { runProgram } from '../shared/run-program.ts'
 import { openNetworkConsole } from './open.ts'
@@ -111,7 +113,7 @@ describe.skipIf(!chromium)(`the console in Chromium${chromiumNote}`, () => {
     await browser.until(`${voting} === 4`)
   })
 
-  test('breaks the network with a click, and writes the steps as an experiment', async () => {
+  test('the faults that were clicked are those that their saved file has in a simulation', async () => {
     const choose = (name: string): Promise<unknown> =>
       browser.read(
         `document.querySelector('.validator[aria-label^="${name},"]').dispatchEvent(new Event('click', { bubbles: true }))`,
@@ -126,24 +128,56 @@ describe.skipIf(!chromium)(`the console in Chromium${chromiumNote}`, () => {
     await browser.until(`${voting} === 4`)
     await choose('v4')
     await browser.until(`document.querySelector('.controls').innerText.includes('With v4')`)
+    await press('Clock +5 s')
+    await press('Delay their links 200 ms')
     await press('Pause')
     await browser.until(`document.querySelector('.validator[aria-label^="v4, paused"]')`)
-    await press('Resume')
+    await press('Restart')
     await browser.until(`${voting} === 4`)
     await press('Cut off')
     await browser.until(`document.querySelectorAll('.link.cut').length === 3`)
+    await press('Kill')
+    await browser.until(`document.querySelector('.validator[aria-label^="v4, dead"]')`)
+    await press('Restart')
+    await press('Right time')
     await press('Heal all links')
-    await browser.until(`!document.querySelector('.link.cut') && document.querySelector('.controls button:enabled')`)
-    expect(await browser.read('document.querySelectorAll(".happenings .broken").length')).toBe(2)
-    const { experiment } = await ask<{ experiment: string }>(server, '/steps')
-    const { faults, network: of } = parseManifest(experiment, 'by-hand.yaml')
-    expect(of.validators).toBe(4)
-    expect(faults).toMatchObject([
-      { at: 0, action: 'pause', nodes: ['v4'], lasts: expect.any(Number) },
-      { at: expect.any(Number), action: 'partition', groups: [['v4'], ['v1', 'v2', 'v3']], lasts: expect.any(Number) },
-    ])
-    expect(faults[1]!.at).toBeGreaterThan(faults[0]!.lasts!)
-  })
+    await browser.until(`!document.querySelector('.link.cut') && !${shows('still so')}`)
+    await browser.read(`URL.createObjectURL = blob => (window.saved = blob.text(), '')
+      HTMLAnchorElement.prototype.click = () => {}`)
+    await press('Save steps as experiment')
+    const file = path.join(scratch.folder, 'by-hand.yaml')
+    fs.writeFileSync(file, await browser.readWhenSet<string>('window.saved'))
+    await browser.goto(server.url)
+
+    const clicked = (await ask<Now>(server, '/now')).faults!
+    const kinds = {
+      'v4 is 5 s ahead': 'clockSkew',
+      'v1 v2 v3 – v4: 200 ms longer': 'delay',
+      'v4 paused': 'pause',
+      'v4 restarted': 'restart',
+      'v1 v2 v3 – v4: cut': 'partition',
+      'v4 killed': 'kill',
+    }
+    expect(clicked.map(({ text }) => text)).toEqual(Object.keys(kinds))
+    await browser.until(`document.querySelectorAll('.happenings .broken').length === ${clicked.length}`)
+    const [, delay, pause, restart, cut] = clicked
+    expect([pause!.to, delay!.to]).toEqual([restart!.from, cut!.to])
+
+    // Without load, the simulation is quick even if the clicks were slow.
+    const out = path.join(scratch.folder, 'by-hand')
+    const { errors } = await runProgram(['experiment', 'run', file, '--set', 'scope=consensus', '--out', out])
+    expect(fs.existsSync(path.join(out, 'report.json')), errors).toBe(true)
+    const { faults }: ExperimentReport = JSON.parse(fs.readFileSync(path.join(out, 'report.json'), 'utf8'))
+    expect(faults.map(({ action, nodes, skipped }) => [action, nodes.join(), skipped])).toEqual(
+      Object.values(kinds).map(action => [action, action === 'partition' ? 'v1,v2,v3,v4' : 'v4', undefined]),
+    )
+    // These are simulated times. A simulated process takes its own time to stop and to start.
+    const near = (ms: number) => expect.toSatisfy((simulated: number) => Math.abs(simulated - ms) <= 100, `${ms}`)
+    const shift = faults[0]!.fromMs - clicked[0]!.from
+    expect(faults.map(({ fromMs, toMs }) => [fromMs - shift, toMs - shift])).toEqual(
+      clicked.map(one => [near(one.from), one === restart ? expect.any(Number) : near(one.to!)]),
+    )
+  }, 300_000)
 
   test('keeps each fault of links until they are healed', async () => {
     const control = (given: object): Promise<unknown> => ask(server, '/controls', given)
@@ -151,27 +185,41 @@ describe.skipIf(!chromium)(`the console in Chromium${chromiumNote}`, () => {
     await control({ action: 'delay', nodes: ['v1'], ms: 30 })
     await control({ action: 'partition', nodes: ['v4'] })
     await control({ action: 'partition', nodes: ['v3'] })
-    const links = await RelayClient.of(network.files).links()
+    const links = await FaultProxyClient.of(network.files).links()
     expect(links.filter(({ to }) => to === 'v2').map(({ from, rules }) => [from, rules])).toEqual([
       ['v1', { delayMs: 50 }],
       ['v3', { delayMs: 20, cut: true }],
       ['v4', { delayMs: 20, cut: true }],
     ])
     const open = async () => (await ask<Now>(server, '/now')).faults!.flatMap(({ text, to }) => (to ? [] : text))
-    expect(await open()).toEqual(['all links 20 ms late', 'v1 30 ms late', 'v4 cut off', 'v3 cut off'])
+    expect(await open()).toEqual([
+      'all links: 20 ms longer',
+      'v1 – v2 v3 v4: 30 ms longer',
+      'v1 v2 v3 – v4: cut',
+      'v1 v2 v4 – v3: cut',
+    ])
     await control({ action: 'heal' })
     expect(await open()).toEqual([])
   })
 
-  test('notes a step as ended also if it is mended by a command', async () => {
-    const open = async () => (await ask<Now>(server, '/now')).faults!.filter(({ to }) => to === undefined).length
-    await ask(server, '/controls', { action: 'kill', nodes: ['v2'] })
-    await ask(server, '/controls', { action: 'delay', nodes: [], ms: 20 })
-    expect([await open(), await open()]).toEqual([2, 2])
-    await restartActor(actorNamed(network.files, 'v2'))
-    await eventually(async () => expect(await open()).toBe(1), 30_000)
-    await RelayClient.of(network.files).heal()
-    await eventually(async () => expect(await open()).toBe(0), 30_000)
+  test('a fault is known to the console and to commands, whichever of them begins or ends it', async () => {
+    const open = async () => (await ask<Now>(server, '/now')).faults!.flatMap(({ text, to }) => (to ? [] : text))
+    const command = async (line: string): Promise<void> =>
+      expect(await runProgram(['testnet', ...line.split(' '), '--dir', network.files.dir])).toMatchObject({
+        exitCode: 0,
+      })
+    await ask(server, '/controls', { action: 'clock', nodes: ['v1'], ms: 50 })
+    await ask(server, '/controls', { action: 'partition', nodes: ['v2'] })
+    await ask(server, '/controls', { action: 'pause', nodes: ['v2'] })
+    for (const line of ['clock v1 +0', 'delay 20 --link v3,v4', 'heal v1,v2']) await command(line)
+    expect(await open()).toEqual(['v2 paused', 'v3 – v4: 20 ms longer', 'v2 – v3 v4: cut'])
+    await ask(server, '/controls', { action: 'heal' })
+    // like `kill -CONT`, which notes nothing
+    await resumeActor(actorNamed(network.files, 'v2'))
+    await eventually(async () => expect(await open()).toEqual([]), 30_000)
+    const { experiment } = await ask<{ experiment: string }>(server, '/steps')
+    const { faults } = parseManifest(experiment, 'by-hand.yaml')
+    expect(faults.filter(({ action, lasts }) => action !== 'restart' && lasts === undefined)).toEqual([])
   })
 
   test('verifies the verdict on a purchase, and names the validator that shows something else', async () => {
@@ -190,6 +238,10 @@ describe.skipIf(!chromium)(`the console in Chromium${chromiumNote}`, () => {
     await browser.until(isVerified)
     expect(await browser.read('document.querySelectorAll(".tokens .pass").length')).toBe(3)
     expect(await browser.read('document.querySelectorAll(".proof .fail").length')).toBe(0)
+    // The first validator had the token block from the auditor. Any other may have fetched it.
+    await browser.until(
+      `/How its token block spread.*?\\s0 ms\\s+from the client\\s+auditor\\s+part of batch/s.test(document.body.innerText)`,
+    )
 
     const liar = await startLiar(httpOf('v4'))
     const files = { validators: validatorsOf(name => (name === 'v4' ? liar.url : httpOf(name))) }
@@ -230,6 +282,25 @@ describe.skipIf(!chromium)(`the console in Chromium${chromiumNote}`, () => {
       await browser.goto(`${new URL(server.url).origin}/tokens/${serial}`)
       await browser.until(`/${step}.*verified in this browser/.test(document.body.innerText.replace(/\\s+/g, ' '))`)
     }
+  })
+
+  test('shows how the records of a token have spread, as the command does', async () => {
+    const serial = (await firstSerials())[1]!
+    const { output } = await runProgram(['node', 'spread', serial, '--dir', network.files.dir])
+    const records: { validators: Extract<SpreadRow, { state: 'arrived' }>[] }[] = JSON.parse(output)
+    for (const { validators } of records) expect(validators).toContainEqual(expect.objectContaining({ from: 'bank' }))
+    const told = records.flatMap(({ validators }) => validators.map(({ validator, from }) => [validator, from]))
+    const rows = `[...document.querySelectorAll('tr')].filter(row => /^v\\d\\s/.test(row.innerText))`
+    const expectRows = async (wanted: string[][]): Promise<void> => {
+      await browser.until(`${rows}.length === ${wanted.length}`)
+      expect(await browser.read(`${rows}.map(({ cells }) => [cells[0].innerText, cells[4].innerText])`)).toEqual(wanted)
+    }
+    await browser.goto(`${new URL(server.url).origin}/tokens/${serial}`)
+    expect(told).toHaveLength(8)
+    await expectRows(told)
+    await browser.read(`${rows}[0].querySelector('a').click()`)
+    await browser.until(shows('How it spread'))
+    await expectRows(told.slice(0, 4))
   })
 
   test('shows both payments of a token that was spent twice, and one that waits for the ledger', async () => {
@@ -291,16 +362,45 @@ describe.skipIf(!chromium)(`the console in Chromium${chromiumNote}`, () => {
       })
   })
 
+  test('offers only runs that can work, words their errors, and lists outcomes', async () => {
+    const before = process.cwd()
+    process.chdir(scratch.folder)
+    onTestFinished(() => process.chdir(before))
+    const report = { outcome: 'unknown', reasons: ['nothing was decided'] }
+    for (const [name, text] of Object.entries({ done: JSON.stringify(report), torn: '{' })) {
+      fs.mkdirSync(`experiments-out/${name}`, { recursive: true })
+      for (const file of ['report.json', 'report.html']) fs.writeFileSync(`experiments-out/${name}/${file}`, text)
+    }
+    await browser.until(`/done\\s+unknown\\s+nothing was decided/.test(document.body.innerText)`)
+    const offered = (name: string): Promise<string[]> =>
+      browser.read(
+        `[...[...document.querySelectorAll('tr')].find(row => row.cells[0].innerText === '${name}').querySelectorAll('button')].map(one => one.innerText)`,
+      )
+    expect(await Promise.all(['calm', 'many-validators', 'bad-calls', 'scarce-machine'].map(offered))).toEqual([
+      ['Simulate', 'Run for real'],
+      ['Simulate'],
+      ['Simulate'],
+      ['Run for real'],
+    ])
+    expect(await ask(server, '/experiments', { name: 'many-validators', engine: 'real' })).toMatchObject({
+      error: { code: 'usage', message: expect.stringContaining('consensus alone') },
+    })
+    // A real run fails at once if its temporary folder is a file.
+    vi.stubEnv('TMPDIR', path.resolve('experiments-out/done/report.json'))
+    await ask(server, '/experiments', { name: 'calm', engine: 'real' }).finally(() => vi.unstubAllEnvs())
+    await browser.until(shows('calm-real-1 failed: mupib: '))
+  })
+
   test('shows the epoch and its standbys, and verifies an earlier token after a change of validators', async () => {
     await browser.goto(server.url)
-    await browser.until(`document.body.innerText.includes('Epoch 0, rules 4, standbys: none')`)
+    await browser.until(`document.body.innerText.includes('Epoch 0, rules 5, standbys: none')`)
     await browser.read(`document.querySelector('.validator[aria-label^="v4,"]').dispatchEvent(new Event('click'))`)
     await browser.until(shows('With v4'))
     for (const line of ['add-validator v5 --standby', 'remove-validator v4'])
       expect(await runProgram(['testnet', ...line.split(' '), '--dir', network.files.dir])).toMatchObject({
         exitCode: 0,
       })
-    await browser.until(`document.body.innerText.includes('Epoch 2, rules 4, standbys: v5')`)
+    await browser.until(`document.body.innerText.includes('Epoch 2, rules 5, standbys: v5')`)
     await browser.until(shows('Choose validators in the ring'))
     const saved = async () =>
       parseManifest((await ask<{ experiment: string }>(server, '/steps')).experiment, 'by-hand.yaml')
@@ -354,7 +454,30 @@ describe.skipIf(!chromium)(`the console in Chromium${chromiumNote}`, () => {
     await browser.goto(server.url)
   })
 
-  test('shows regions with their round trips, and saves them with the steps', async () => {
+  test("finds an old payment by its short form, and lists it among its vendor's", async () => {
+    const trace = path.join(scratch.folder, 'many.csv')
+    // A console that starts later hears of only the auditor's newest 24 payments.
+    const purchases = ['vendor-2,rarity', ...Array(25).fill('vendor-1,tea')].map(
+      what => `2026-03-02T08:00:00Z,regular,${what},1\n`,
+    )
+    fs.writeFileSync(trace, `time,user,vendor,item,price\n${purchases.join('')}`)
+    expect(await runProgram(['testnet', 'run', trace, '--dir', network.files.dir])).toMatchObject({ exitCode: 0 })
+    const own = await openNetworkConsole(network.files)
+    onTestFinished(() => own.close())
+    await browser.goto(own.url.replace('#', 'vendors/vendor-2#'))
+    await browser.until(`${shows('rarity')} && ${shows('1 payment, worth')}`)
+    const view = await browser.read<string>(`document.querySelector('a[href^="/payments/"]').pathname`)
+    await search(`${path.basename(view).slice(0, 10)}…${view.slice(-4)}`)
+    await browser.until(`location.pathname === '${view}'`)
+    // Only this tab knows the whole digest of a record that it has shown in short.
+    const record = `document.querySelector('a[href^="/records/"]')`
+    const [short, whole] = await browser.readWhenSet<string[]>(`${record} && [${record}.innerText, ${record}.pathname]`)
+    await search(short!)
+    await browser.until(`location.pathname === '${whole}'`)
+    await browser.goto(server.url)
+  })
+
+  test('shows regions with their round trips, saves them with the steps, and sees those end with the network', async () => {
     const options = {
       validators: 2,
       relay: true,
@@ -376,5 +499,9 @@ describe.skipIf(!chromium)(`the console in Chromium${chromiumNote}`, () => {
       regions: { 'us-east-1': ['v1'], 'eu-west-1': ['v2'] },
       bandwidth: '1Mbit',
     })
+    await ask(own, '/controls', { action: 'clock', nodes: ['v1'], ms: 50 })
+    await placed.stop()
+    const ended = { to: expect.any(Number) }
+    expect((await ask<Now>(own, '/now')).faults).toMatchObject([ended, ended])
   })
 })

@@ -1,20 +1,22 @@
-// The console's controls. Each breaks or heals the network like the command of the same name, and is recorded as a
-// step.
+// The console's controls. Each breaks or heals the network like the command of the same name. The page's steps are
+// the faults in the network's journal, whoever has begun or ended them.
 import type { FastifyInstance } from 'fastify'
 import * as z from 'zod'
 import type { Now } from '../../cli/console/api.ts'
-import { Mutex } from '../../node/common/runtime/mutex.ts'
-import { shutDown } from '../../node/common/runtime/shut-down.ts'
+import { Mutex } from '../../node/platform/runtime/mutex.ts'
+import { shutDown } from '../../node/platform/runtime/shut-down.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { byHand } from '../network/by-hand/faults.ts'
-import { actorNamed, type NetworkFiles, openNetwork } from '../network/folders.ts'
+import { faultsOf, noteEnd, readJournal, type Span, spansIn } from '../network/by-hand/journal.ts'
+import { FaultProxyClient } from '../network/fault-proxy/client.ts'
+import { type Geography, roundTripMs } from '../network/fault-proxy/geography.ts'
+import { directionsOf, partitionRules, ruleAll } from '../network/fault-proxy/rules.ts'
+import { type Actor, actorNamed, type NetworkFiles, openNetwork } from '../network/folders.ts'
 import { listProcesses, processesOf } from '../network/process-table.ts'
-import { RelayClient } from '../network/relay/client.ts'
-import { type Geography, roundTripMs } from '../network/relay/geography.ts'
-import { directionsOf, partitionRules } from '../network/relay/rules.ts'
-import { Steps } from './steps.ts'
+import { experimentOf } from './steps.ts'
 
 const hourMs = 3_600_000
+const stepsMax = 500
 const nodes = z.array(z.string()).min(1)
 
 /** What the page may ask for. */
@@ -44,13 +46,12 @@ function shownGeography(geography: Geography): Pick<Now, 'regions' | 'bandwidth'
 export class Controls {
   readonly #dir: string
   readonly #hasGeography: boolean
-  readonly #steps = new Steps()
   /** Serializes controls, because two browser tabs may send them at once. */
   readonly #turn = new Mutex()
-  #isChecking = false
+  /** When the console was opened or its steps were cleared. Faults that had ended by then are no steps. */
+  #sinceMs = Date.now()
   /** The nodes that did not validate when the page last asked. */
   #standbys: readonly string[] = []
-  #delays = 0
 
   constructor(network: NetworkFiles) {
     this.#dir = network.dir
@@ -72,7 +73,7 @@ export class Controls {
     api.get('/steps', () => {
       const { names } = this.#network
       const validators = names.validators.filter(name => !this.#standbys.includes(name))
-      return { experiment: this.#steps.experiment(names, validators) }
+      return { experiment: experimentOf(this.#steps(), this.#sinceMs, names, validators) }
     })
   }
 
@@ -82,7 +83,6 @@ export class Controls {
    */
   amend(now: Now): Now {
     this.#standbys = now.epoch?.standbys ?? []
-    if (!this.#isChecking && this.#steps.open().length > 0) void this.#noticeMended()
     const isUnclear = now.validators.some(({ state }) => state === 'silent')
     const processes = isUnclear ? listProcesses() : []
     const isPaused = (name: string): boolean =>
@@ -91,98 +91,52 @@ export class Controls {
       shown.state === 'silent' && isPaused(shown.name) ? { ...shown, state: 'paused' } : shown,
     )
     const geography = this.#hasGeography && this.#network.names.geography
-    return { ...now, validators, faults: this.#steps.faults(), ...(geography && shownGeography(geography)) }
+    const faults = this.#steps().map(({ text, sinceMs, untilMs }) => ({
+      text,
+      from: sinceMs,
+      ...(untilMs && { to: untilMs }),
+    }))
+    return { ...now, validators, faults, ...(geography && shownGeography(geography)) }
   }
 
-  /** Ends the steps whose fault the user has undone from the command line. */
-  async #noticeMended(): Promise<void> {
-    const steps = this.#steps
-    const notice = async (): Promise<void> => {
-      const stopped = this.#network.actors.filter(({ name }) => steps.open().includes(`process ${name}`))
-      const processes = stopped.length > 0 ? listProcesses() : []
-      for (const actor of stopped)
-        if (processesOf(actor, processes).some(({ paused }) => !paused)) steps.end(`process ${actor.name}`)
-      if (!steps.open().some(key => /^(partition|delay) /.test(key))) return
-      const links = await RelayClient.byHand(this.#network).links()
-      if (!links.some(({ rules }) => rules.cut)) this.#endAll('partition')
-      if (!links.some(({ rules }) => rules.delayMs)) this.#endAll('delay')
+  #steps(): Span[] {
+    const spans = spansIn(readJournal(this.#dir))
+    // A user may also start or resume a process without `testnet`, which nobody else would note.
+    for (const { action, nodes, untilMs } of spans) {
+      if (untilMs !== undefined || (action !== 'kill' && action !== 'pause')) continue
+      const actor = this.#network.actors.find(({ name }) => name === nodes[0])
+      if (!actor || processesOf(actor).every(({ paused }) => paused)) continue
+      // A command may have noted the next fault while the processes were listed.
+      if (faultsOf(this.#dir, `process ${actor.name}`)[0]?.action === action)
+        noteEnd(this.#dir, `process ${actor.name}`)
     }
-    this.#isChecking = true
-    // Ignore errors: the relay may be down, and the page's next poll asks again.
-    await this.#turn.run(notice).catch(() => {})
-    this.#isChecking = false
+    return spans.filter(({ untilMs = Infinity }) => untilMs > this.#sinceMs).slice(-stepsMax)
   }
 
-  #endAll(kind: 'partition' | 'delay'): void {
-    for (const key of this.#steps.open()) if (key.startsWith(`${kind} `)) this.#steps.end(key)
-  }
-
-  async #perform(asked: Control): Promise<void> {
-    const steps = this.#steps
-    const names = 'nodes' in asked ? asked.nodes.join(', ') : ''
+  async #perform(asked: Control): Promise<unknown> {
+    const network = this.#network
+    const all = network.names.validators
     switch (asked.action) {
-      case 'partition':
-        return this.#partition(asked.nodes)
       case 'clear':
-        return steps.clear()
+        this.#sinceMs = Date.now()
+        return
       case 'heal':
-        await RelayClient.byHand(this.#network).heal()
-        this.#endAll('partition')
-        return this.#endAll('delay')
+        return FaultProxyClient.byHand(network).heal()
+      case 'partition': {
+        const rest = all.filter(name => !asked.nodes.includes(name))
+        const groups = rest.length > 0 ? [asked.nodes, rest] : asked.nodes.map(name => [name])
+        return FaultProxyClient.byHand(network).change({ begins: partitionRules(all, groups) })
+      }
       case 'delay': {
-        const { nodes: some, ms } = asked
-        const all = this.#network.validators.map(({ name }) => name)
-        const directions = directionsOf(all).filter(
-          ({ from, to }) => some.length === 0 || some.includes(from) || some.includes(to),
-        )
-        // Delays add up, as they do in the file that the steps are saved to.
-        await RelayClient.byHand(this.#network).change(directions, rules => ({
-          ...rules,
-          delayMs: (rules.delayMs ?? 0) + ms,
-        }))
-        const links = some.length === 0 ? 'all' : { of: some }
-        return steps.begin(`delay ${++this.#delays}`, `${names || 'all links'} ${ms} ms late`, {
-          delay: { links, by: `${ms}ms` },
-        })
+        const some = asked.nodes.length > 0 ? asked.nodes : all
+        const directions = directionsOf(all).filter(({ from, to }) => some.includes(from) || some.includes(to))
+        return FaultProxyClient.byHand(network).change({ begins: ruleAll(directions, { delayMs: asked.ms }) })
       }
-      default:
+      default: {
+        const act = async (actor: Actor): Promise<unknown> =>
+          asked.action === 'clock' ? byHand.clock(actor, asked.ms) : byHand[asked.action](actor)
         // Act on every node, even if the action fails for one that is already dead.
-        return shutDown(...asked.nodes.map(name => () => this.#onProcess(asked, name)))
-    }
-  }
-
-  async #partition(some: readonly string[]): Promise<void> {
-    const all = this.#network.validators.map(({ name }) => name)
-    const rest = all.filter(name => !some.includes(name))
-    const groups = rest.length > 0 ? [some, rest] : some.map(name => [name])
-    await RelayClient.byHand(this.#network).change(partitionRules(all, groups), rules => ({ ...rules, cut: true }))
-    this.#steps.begin(`partition ${some}`, `${some.join(', ')} cut off`, { partition: { groups } })
-  }
-
-  async #onProcess(asked: Extract<Control, { nodes: string[] }>, name: string): Promise<void> {
-    const steps = this.#steps
-    const actor = actorNamed(this.#network, name)
-    switch (asked.action) {
-      case 'kill':
-        await byHand.kill(actor)
-        return steps.begin(`process ${name}`, `${name} killed`, { kill: { nodes: name } })
-      case 'pause':
-        await byHand.pause(actor)
-        return steps.begin(`process ${name}`, `${name} paused`, { pause: { nodes: name } })
-      case 'resume':
-        await byHand.resume(actor)
-        return steps.end(`process ${name}`)
-      case 'restart': {
-        const isRunning = processesOf(actor).length > 0
-        await byHand.restart(actor)
-        steps.end(`process ${name}`)
-        return isRunning ? steps.once(`${name} restarted`, { restart: { nodes: name } }) : undefined
-      }
-      case 'clock': {
-        byHand.clock(actor, asked.ms)
-        steps.end(`clock ${name}`)
-        const by = `${asked.ms < 0 ? '-' : '+'}${Math.abs(asked.ms)}ms`
-        if (asked.ms !== 0) steps.begin(`clock ${name}`, `clock of ${name} ${by}`, { clockSkew: { nodes: name, by } })
+        return shutDown(...asked.nodes.map(name => () => act(actorNamed(network, name))))
       }
     }
   }

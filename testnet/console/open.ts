@@ -1,9 +1,10 @@
 // The console of a network on this machine, with controls.
 import type { FastifyInstance } from 'fastify'
 import type { Now } from '../../cli/console/api.ts'
-import { openConsole, validatorsIn } from '../../cli/console/console.ts'
+import { openConsole } from '../../cli/console/console.ts'
 import type { ConsoleServer } from '../../cli/console/server.ts'
-import { readRunFile } from '../../node/common/runtime/run-file.ts'
+import { validatorsIn } from '../../cli/node/status.ts'
+import { readRunFile } from '../../node/platform/runtime/run-file.ts'
 import type { NetworkFiles } from '../network/folders.ts'
 import { Controls } from './controls.ts'
 import { Experiments } from './experiments.ts'

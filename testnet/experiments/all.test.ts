@@ -27,3 +27,8 @@ test('each experiment has its own runs, and what did not hold in them', () => {
   )
   expect(allReport(experiments, trials, [measured('pass'), measured('pass'), none, none]).outcome).toBe('pass')
 })
+
+test('an experiment that proves nothing is not hidden by one that passes', () => {
+  const stalled = measured('unknown', 'nothing was decided in the fault phase')
+  expect(allReport(experiments, trials, [stalled, stalled, measured('pass'), measured('pass')]).outcome).toBe('unknown')
+})

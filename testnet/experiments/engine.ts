@@ -6,15 +6,15 @@ import type { Delivery } from './messages/messages.ts'
 
 export interface EngineOptions {
   readonly seed: number
-  /** An existing, empty folder for everything that the run writes. */
+  /** Where a real run leaves its logs when it ends. The folder need not exist. */
   readonly folder: string
   /** Receives progress messages, one line at a time. */
   readonly progress: (line: string) => void
   readonly signal: AbortSignal
   /** A real run uses the ports from this one on. By default it takes free ones. */
   readonly basePort?: number | undefined
-  /** The bundled code of custom adversaries, by the file name that the experiment uses. */
-  readonly adversaryCode?: Readonly<Record<string, string>>
+  /** The bundled code of the user's own files, by the file name that the experiment uses. */
+  readonly ownCode?: Readonly<Record<string, string>>
   /** A simulation also returns the messages between validators. That costs memory, and does not change the run. */
   readonly keepsMessages?: boolean
 }
@@ -30,6 +30,8 @@ export interface EngineRun extends Run {
   readonly durationMs: number
   /** Time 0 of the history, by the engine's `performance.now`. */
   readonly loadBeganAt?: number
+  /** T(0) to T(W0), if the auditors followed a trust function of the user's own. */
+  readonly trustCurve?: readonly number[] | undefined
   /** With `keepsMessages`. */
   readonly messages?: readonly Delivery[] | undefined
 }

@@ -13,7 +13,7 @@ test.each([
   inScratch('folder', async dir => {
     const out = path.join(dir, 'out')
     const running = inFolder(out, '', async folder => {
-      for (const own of ['run/logs', 'runs/1']) fs.mkdirSync(path.join(folder, own), { recursive: true })
+      for (const own of ['run/logs', 'finished-runs']) fs.mkdirSync(path.join(folder, own), { recursive: true })
       for (const name of added) fs.writeFileSync(path.join(folder, name), '')
       throw new MupibError('stopped', 'interrupted')
     })
@@ -24,12 +24,12 @@ test.each([
 
 test.each([
   [[], undefined],
-  [['run/logs/v1.jsonl'], ['run']],
+  [['run/v1.jsonl'], ['run']],
 ])('a refused run leaves no empty folder, and keeps %j', (written, left) =>
   inScratch('folder', async dir => {
     const out = path.join(dir, 'out')
     const running = inFolder(out, '', async folder => {
-      for (const own of ['run/logs', 'runs/1/run']) fs.mkdirSync(path.join(folder, own), { recursive: true })
+      for (const own of ['run', 'finished-runs']) fs.mkdirSync(path.join(folder, own))
       for (const name of written) fs.writeFileSync(path.join(folder, name), '')
       throw new MupibError('usage', 'refused')
     })

@@ -1,12 +1,12 @@
 // The output folder of a run: its report as JSON and HTML, its history, and the experiment file as it was run.
-import { mkdirSync, readdirSync, rmSync } from 'node:fs'
+import { mkdirSync, rmSync } from 'node:fs'
 import * as path from 'node:path'
+import type { OwnCode } from '../../cli/own-code/load.ts'
 import { checkFree } from '../../cli/terminal/output-paths.ts'
-import { removeIfEmpty, statOf, writeAtomic } from '../../node/common/runtime/files.ts'
+import { removeIfEmpty, statOf, writeAtomic } from '../../node/platform/runtime/files.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { toJson } from '../../proto/formatting.ts'
 import type { EngineRun } from './engine.ts'
-import type { AdversaryCode } from './file/adversaries.ts'
 import type { ExperimentReport } from './report.ts'
 
 /** Where runs go unless a folder is named. */
@@ -17,7 +17,8 @@ export const defaultParent = 'experiments-out'
  */
 export function createFolder(asked: string | undefined, name: string): string {
   if (asked !== undefined) {
-    checkFree(asked)
+    // Shards that share a folder may start at the same moment.
+    checkFree(asked, [workFolders.finished])
     mkdirSync(asked, { recursive: true })
     return asked
   }
@@ -29,23 +30,12 @@ export function createFolder(asked: string | undefined, name: string): string {
   }
 }
 
-/**
- * Subfolders written while runs last: `run` by a single run, `runs` by a series. Reports are written
- * afterwards.
- */
-export const workFolders = { run: 'run', kept: 'runs' } as const
-
-/** Removes a folder and the folders in it, as far as they hold no file. */
-export function removeEmptyFolders(folder: string): void {
-  if (!statOf(folder)?.isDirectory()) return
-  for (const entry of readdirSync(folder, { withFileTypes: true }))
-    if (entry.isDirectory()) removeEmptyFolders(path.join(folder, entry.name))
-  removeIfEmpty(folder)
-}
+/** Subfolders: the logs of a real run, the runs of a batch that keep their files, and the journals of a batch. */
+export const workFolders = { run: 'run', kept: 'runs', finished: 'finished-runs' } as const
 
 /**
- * Runs `work` in an output folder. If the run is interrupted, removes its work folders, but keeps files that others put
- * there. After any other error, logs stay; empty folders go, because they would block the next try with the same `--out`.
+ * Runs `work` in an output folder. If a run is interrupted, removes its logs; after any other error they stay. Empty
+ * folders go, because they would block the next try with the same `--out`.
  */
 export async function inFolder<T>(
   asked: string | undefined,
@@ -57,11 +47,9 @@ export async function inFolder<T>(
   try {
     return await work(folder)
   } catch (error) {
-    const isInterrupted = error instanceof MupibError && error.code === 'stopped'
-    for (const inner of Object.values(workFolders)) {
-      if (isInterrupted) rmSync(path.join(folder, inner), { recursive: true, force: true })
-      else removeEmptyFolders(path.join(folder, inner))
-    }
+    if (error instanceof MupibError && error.code === 'stopped')
+      rmSync(path.join(folder, workFolders.run), { recursive: true, force: true })
+    for (const inner of Object.values(workFolders)) removeIfEmpty(path.join(folder, inner))
     if (!isFound) removeIfEmpty(folder)
     if (asked === undefined) removeIfEmpty(defaultParent)
     throw error
@@ -82,7 +70,7 @@ export interface RunRecord {
   readonly run: EngineRun
   /** The experiment file. */
   readonly text: string
-  readonly code: AdversaryCode
+  readonly code: OwnCode
 }
 
 /** Writes what a run left into its folder. */

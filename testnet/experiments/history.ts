@@ -1,9 +1,11 @@
 // The history of a run, as observed from outside: what nodes made final and answered, what clients submitted and
 // received, and when faults began and ended. Checkers and reports use nothing else. Both engines record it, and its
 // file has one event on each line.
+
 import type { SkipReason } from '../../consensus/types.ts'
 import type { ChannelState, SettledBy, Use, Verdict } from '../../proto/verdict.ts'
 import type { ClientBehaviour, VendorBehaviour } from '../load/dishonest/index.ts'
+import type { Graph } from '../network/fault-proxy/topology.ts'
 import type { InvariantId } from './file/invariants.ts'
 import type { ActionName } from './file/manifest.ts'
 
@@ -85,6 +87,8 @@ export type Seen =
       readonly edge: 'begins' | 'ends' | 'skipped'
       readonly nodes: readonly string[]
       readonly text: string
+      /** When a `topology` begins: the links that remain. */
+      readonly graph?: Graph
     }
   /**
    * A node made a block final. Recorded once for each node and height, and again only if the node later shows a
@@ -101,6 +105,7 @@ export type Seen =
       readonly verdictRoot: string
       /** Of the ledger block, in milliseconds since 1970. */
       readonly time: number
+      /** Each batch is followed by the token blocks that it has answered. */
       readonly records: readonly string[]
       readonly verdicts: Readonly<Record<Verdict, number>>
     }
@@ -355,6 +360,8 @@ export type Seen =
       readonly ahead: number
       readonly unit: string
       readonly paymentsMax: number
+      /** A `crowd` keeps the till busy, so the channel's time may run out before its last payment. */
+      readonly isCrowded?: true
     }
   /** A channel's status, as certified by the ledger. */
   | {
@@ -439,8 +446,10 @@ export interface Run {
   readonly timeoutMs: number
   /** The longest pause between two dials, in milliseconds. */
   readonly redialCapMs: number
-  /** The longest that a message takes on a healthy link between validators, in milliseconds. */
+  /** The longest that a message takes between two validators on healthy links, in milliseconds. */
   readonly linkMs: number
+  /** The links of `network.topology`. Undefined for a full mesh. */
+  readonly graph?: Graph | undefined
   /** What a correct clock showed at time 0 of the history, in milliseconds since 1970. */
   readonly zeroTime?: number
   /** The events, in the order of time. */

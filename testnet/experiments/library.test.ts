@@ -5,9 +5,9 @@ import * as os from 'node:os'
 import * as path from 'node:path'
 import { describe, expect, it, onTestFinished, test } from 'vitest'
 import { dishonestClients, dishonestVendors } from '../load/dishonest/index.ts'
-import { withAdversaries } from './file/adversaries.ts'
 import { formatManifest } from './file/format.ts'
 import { actionNames } from './file/manifest.ts'
+import { withOwnCode } from './file/own-code.ts'
 import { parseManifest } from './file/parse.ts'
 import { findExperiment, portableText, shippedExperiments, shippedNames } from './library.ts'
 import { enginesFor } from './support.ts'
@@ -73,16 +73,20 @@ test('most experiments run as they are on both engines', () => {
     'many-validators',
     'scarce-machine',
     'takeovers',
+    'watchful-cheat',
   ])
 })
 
-test.for(['attack-51', 'late-voter'])('%s has the same adversaries in a copy in another folder', async name => {
-  const experiment = findExperiment(name)
-  const copy = parseManifest(portableText(experiment), 'my.yaml')
-  expect(await withAdversaries(copy, '/nowhere')).toEqual(
-    await withAdversaries(experiment.manifest, path.dirname(experiment.file)),
-  )
-})
+test.for(['attack-51', 'late-voter', 'watchful-cheat'])(
+  '%s has the same files of code in a copy in another folder',
+  async name => {
+    const experiment = findExperiment(name)
+    const copy = parseManifest(portableText(experiment), 'my.yaml')
+    expect(await withOwnCode(copy, '/nowhere')).toEqual(
+      await withOwnCode(experiment.manifest, path.dirname(experiment.file)),
+    )
+  },
+)
 
 test('an experiment reads the same in UTF-16, with lines that end with CR, and with the spaces of a web page', () => {
   const folder = fs.mkdtempSync(path.join(os.tmpdir(), 'mupib-experiment-'))

@@ -2,7 +2,7 @@
 import { readdirSync } from 'node:fs'
 import * as path from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { readText, statOf } from '../../node/common/runtime/files.ts'
+import { readText, statOf } from '../../node/platform/runtime/files.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Manifest } from './file/manifest.ts'
 import { nearest } from './file/nearest.ts'

@@ -1,6 +1,6 @@
 // The figures of a report by which runs are compared, across seeds or across the values of a sweep.
 
-import { sum } from '../../node/common/runtime/lists.ts'
+import { sum } from '../../node/platform/runtime/lists.ts'
 import type { Environment } from '../shared/environment.ts'
 import { hasProbes, isConsensusAlone } from './file/scope.ts'
 import type { Experiment } from './library.ts'
@@ -34,6 +34,9 @@ export interface Measures {
   readonly bytesPerBlock: number | null
   /** What all auditors paid for invalid tokens, in minor units; null if their books were not read. */
   readonly loss: number | null
+  /** The same for what they withheld from vendors, and for their deficits. */
+  readonly withheld: number | null
+  readonly deficit: number | null
   /** The figures of trust; null if no purchase was sent. */
   readonly meanWaitMs: number | null
   readonly waitedShare: number | null
@@ -88,6 +91,8 @@ function throughputOf({ phases, series, durationMs }: ExperimentReport): number 
 
 function measuresOf(report: ExperimentReport): Measures {
   const { outcome, reasons, load, latency, recovery, consensus, verdictLatency, insurance, trust, traceHash } = report
+  const ofAuditors = (amount: 'loss' | 'withheld' | 'deficit'): number | null =>
+    insurance.length === 0 ? null : sum(insurance.map(one => Number(one[amount])))
   return {
     outcome,
     reasons,
@@ -110,7 +115,9 @@ function measuresOf(report: ExperimentReport): Measures {
     verdictMeanMs: verdictLatency?.mean ?? null,
     messagesPerBlock: consensus?.messagesPerBlock ?? null,
     bytesPerBlock: consensus?.bytesPerBlock ?? null,
-    loss: insurance.length === 0 ? null : sum(insurance.map(({ loss }) => Number(loss))),
+    loss: ofAuditors('loss'),
+    withheld: ofAuditors('withheld'),
+    deficit: ofAuditors('deficit'),
     meanWaitMs: trust?.meanWaitMs ?? null,
     waitedShare: trust?.waitedShare ?? null,
     meanBlockSize: trust?.meanBlockSize ?? null,
@@ -130,6 +137,10 @@ export function outcomeOf(runs: readonly { readonly outcome: Measures['outcome']
   if (runs.some(({ outcome }) => outcome === 'fail')) return 'fail'
   return runs.some(({ outcome }) => outcome === 'pass') ? 'pass' : 'unknown'
 }
+
+/** Returns `fail` if any failed, else `unknown` if any is inconclusive, else `pass`. */
+export const worstOf = (all: readonly { readonly outcome: Measures['outcome'] }[]): Measures['outcome'] =>
+  (['fail', 'unknown'] as const).find(bad => all.some(({ outcome }) => outcome === bad)) ?? 'pass'
 
 /**
  * Builds the report of one experiment's trials. `results` may cover only the first trials, if the series stopped early.

@@ -3,7 +3,7 @@
 import * as path from 'node:path'
 import * as z from 'zod'
 import { checkNotInput } from '../../cli/terminal/output-paths.ts'
-import { readJson, statOf } from '../../node/common/runtime/files.ts'
+import { readJson, statOf } from '../../node/platform/runtime/files.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { formatManifest } from './file/format.ts'
 import type { Manifest } from './file/manifest.ts'

@@ -56,7 +56,7 @@ export interface ConsensusFigures {
   readonly kinds: readonly { readonly kind: string; readonly messages: number; readonly bytes: number }[]
   /** The leaders with a failed, skipped or slow view. Reports of earlier versions lack this field and the next. */
   readonly leaders?: readonly LeaderFigures[]
-  /** The longest time in which a record waited and no block became final. */
+  /** The longest time in which a record waited and no block became final, also if that lasted to the end of the run. */
   readonly longestStallMs?: number
 }
 
@@ -77,6 +77,8 @@ export interface ReportedFault {
   readonly nodes: readonly string[]
   readonly fromMs: number
   readonly toMs: number
+  /** Those of `nodes` on which the fault acted for only a part of that time. */
+  readonly short?: readonly { readonly node: string; readonly fromMs: number; readonly toMs: number }[]
   /** Why the fault had no effect: the engine cannot inject it, or it found nothing to act on. */
   readonly skipped: string | undefined
   /**
@@ -149,6 +151,8 @@ export interface ExperimentReport {
   readonly outcome: 'pass' | 'fail' | 'unknown'
   /** Why the outcome is not `pass`; empty if it is. */
   readonly reasons: readonly string[]
+  /** What a reader should know even if the run passed, the gravest first. Reports of earlier versions lack this field. */
+  readonly warnings?: readonly string[]
   /** The experiment, with its defaults filled in and its times in milliseconds. */
   readonly manifest: Manifest
   /** True for a network that a user runs by hand, which has no experiment file, and so no load or phases. */

@@ -2,13 +2,13 @@
 
 import { mkdirSync, rmSync } from 'node:fs'
 import * as path from 'node:path'
-import { removeIfEmpty, writeAtomic } from '../../node/common/runtime/files.ts'
-import { unlessAborted } from '../../node/common/runtime/interrupt.ts'
+import { writeAtomic } from '../../node/platform/runtime/files.ts'
+import { unlessAborted } from '../../node/platform/runtime/interrupt.ts'
 import { ownExpectations } from './checkers/own.ts'
 import type { Engine, EngineOptions } from './engine.ts'
-import { withAdversaries } from './file/adversaries.ts'
 import { withChecks } from './file/checks.ts'
 import { formatManifest } from './file/format.ts'
+import { withOwnCode } from './file/own-code.ts'
 import { parseManifest } from './file/parse.ts'
 import { type RunRecord, runFiles, workFolders, writeRun } from './folder.ts'
 import type { Check } from './history.ts'
@@ -16,7 +16,6 @@ import { drawDiagram } from './messages/diagram.ts'
 import { consensusViolation, diagramOf } from './messages/violation.ts'
 import { buildReport } from './report/build.ts'
 import { reportPage } from './report/page.ts'
-import type { ExperimentReport } from './report.ts'
 import type { EngineName } from './support.ts'
 import type { Trial } from './trial.ts'
 
@@ -31,16 +30,21 @@ interface RunTrialOptions extends Omit<EngineOptions, 'seed'> {
   readonly checks?: Readonly<Record<string, Check>> | undefined
 }
 
+/** Reads a trial's experiment. `code` has the bundles of all files of the user's own. Throws `bad_input`. */
+export async function loadTrial(trial: Trial, signal: AbortSignal) {
+  const bundled = await withOwnCode(parseManifest(trial.text, trial.file), trial.folder)
+  return { ownCode: bundled.code, ...(await withChecks(bundled, trial, signal)) }
+}
+
 /**
  * Runs a trial to its end. A simulation that fails runs a second time, so that its report says whether the seed repeats
  * the failure (I13). Throws `usage` if the engine cannot run the trial at all, `stopped` if the signal came.
  */
 export async function runTrial(trial: Trial, given: RunTrialOptions): Promise<RunRecord> {
   const { keepsOnlyFailed = false, checks = {}, ...options } = given
-  const bundled = await withAdversaries(parseManifest(trial.text, trial.file), trial.folder)
-  const { manifest, code, checks: inFiles } = await withChecks(bundled, trial, options.signal)
+  const { ownCode, manifest, code, checks: inFiles } = await loadTrial(trial, options.signal)
   const engine = await engines[trial.engine]()
-  const own = { ...options, seed: trial.seed, adversaryCode: bundled.code }
+  const own = { ...options, seed: trial.seed, ownCode }
   const run = await engine(manifest, own)
   const ofChecks = {
     ownExpectations: await unlessAborted(options.signal, ownExpectations({ ...inFiles, ...checks }, run)),
@@ -59,22 +63,16 @@ export async function runTrial(trial: Trial, given: RunTrialOptions): Promise<Ru
   return { report, run, text, code }
 }
 
-/** Runs a trial and leaves everything of it in the folder. */
+/** Runs a trial and leaves everything of it in the folder. It writes only at the end, so a run that is killed leaves nothing. */
 export async function recordInto(trial: Trial, { folder, ...options }: RunTrialOptions): Promise<RunRecord> {
-  const own = path.join(folder, workFolders.run)
-  mkdirSync(own, { recursive: true })
-  const record = await runTrial(trial, { ...options, folder: own })
+  const record = await runTrial(trial, { ...options, folder: path.join(folder, workFolders.run) })
   if (options.keepsOnlyFailed && record.report.outcome !== 'fail') {
-    rmSync(folder, { recursive: true })
+    rmSync(folder, { recursive: true, force: true })
     return record
   }
-  removeIfEmpty(own)
+  mkdirSync(folder, { recursive: true })
   const { diagram } = record.report
   if (diagram) writeAtomic(path.join(folder, runFiles.diagram), drawDiagram(diagram))
   writeRun(folder, record, reportPage(record.report))
   return record
 }
-
-/** Does the same, and returns only the report. */
-export const runInto = async (trial: Trial, options: RunTrialOptions): Promise<ExperimentReport> =>
-  (await recordInto(trial, options)).report

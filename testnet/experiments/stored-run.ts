@@ -1,7 +1,7 @@
 // Judges the history that a run has left in its folder, with checks of the user's own.
 import { open } from 'node:fs/promises'
 import * as path from 'node:path'
-import { statOf } from '../../node/common/runtime/files.ts'
+import { statOf } from '../../node/platform/runtime/files.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { ownExpectations } from './checkers/own.ts'
 import { loadChecks } from './file/checks.ts'

@@ -3,6 +3,7 @@
 import * as path from 'node:path'
 import { type Column, pairs, table } from '../../cli/terminal/output.ts'
 import { rounded } from '../../cli/terminal/statistics.ts'
+import { counted } from '../../proto/formatting.ts'
 import type { AllReport } from './all.ts'
 import { hasProbes, isConsensusAlone } from './file/scope.ts'
 import { runFiles } from './folder.ts'
@@ -61,14 +62,17 @@ function recoveryText(recovery: ExperimentReport['recovery']): string | undefine
 const leadersShown = 5
 
 const leaderText = ({ views, failed, skipped, slow, lostMs }: LeaderFigures): string =>
-  `${views} views: ${failed} failed, ${skipped} skipped, ${slow} slow; records waited ${countText(lostMs)} ms`
+  `${counted(views, 'view')}: ${failed} failed, ${skipped} skipped, ${slow} slow; records waited ${countText(lostMs)} ms`
 
 function consensusPairs({ consensus, manifest }: ExperimentReport): [string, string | undefined][] {
   if (!consensus) return []
   const { blocks, blockPeriodMs, finality, messagesPerBlock, bytesPerBlock = 0, leaders = [] } = consensus
-  const sent = `${messagesPerBlock} messages, ${countText(bytesPerBlock)} bytes`
+  const sent = `${counted(String(messagesPerBlock), 'message')}, ${countText(bytesPerBlock)} bytes`
   return [
-    ['block period', blockPeriodMs === undefined ? undefined : `${blockPeriodMs} ms, mean of ${blocks} blocks`],
+    [
+      'block period',
+      blockPeriodMs === undefined ? undefined : `${blockPeriodMs} ms, mean of ${counted(blocks, 'block')}`,
+    ],
     ['final after', finality && percentilesText(finality)],
     ['for each block', messagesPerBlock === undefined ? undefined : sent],
     ...leaders

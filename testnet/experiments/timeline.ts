@@ -10,6 +10,7 @@ const seconds = (ms: number): number => ms / 1_000
 
 function faultText(fault: Fault): string {
   if (fault.action === 'partition') return `partition ${fault.groups.map(group => group.join(' ')).join(' | ')}`
+  if (fault.action === 'topology' && typeof fault.graph === 'string') return fault.graph
   if ('member' in fault) return `${fault.action} ${fault.member}`
   return 'nodes' in fault ? `${fault.action} ${fault.nodes.join(' ')}` : fault.action
 }

@@ -7,7 +7,7 @@ import { isConsensusAlone } from './file/scope.ts'
 import { type Setting, withSettings } from './file/settings.ts'
 import { addedIn } from './file/validators.ts'
 import type { Experiment } from './library.ts'
-import type { EngineName } from './support.ts'
+import { canRun, type EngineName } from './support.ts'
 
 export interface Trial {
   /** The text of the experiment file, with all settings applied. */
@@ -38,6 +38,10 @@ export function trialOf(experiment: Experiment, settings: readonly Setting[], en
   if (engine === 'real' && isAlone)
     throw new MupibError('usage', `${manifest.name} runs consensus alone, which only a simulation can`, {
       hint: 'leave out --real, or add --set scope=system',
+    })
+  if (!canRun(engine, manifest))
+    throw new MupibError('usage', `${manifest.name} has a trust function of its own, which no real auditor loads`, {
+      hint: 'leave out --real, or add --set trustModel=neutral',
     })
   if (engine === 'simulated' && !isAlone && validators > simulatedValidatorsMax)
     throw new MupibError(

@@ -1,89 +1,93 @@
-// Runs many trials: simulated ones on all cores, and real ones one at a time, because each needs the whole machine.
-import { mkdirSync, rmSync } from 'node:fs'
+// Runs trials for a command. Real ones run one at a time, because each needs the whole machine. Simulated ones run in
+// worker processes, even a single one: a simulation that spins would keep its own process from handling a signal.
+import { rmSync } from 'node:fs'
 import * as path from 'node:path'
 import { type ErrorCode, MupibError } from '../../proto/errors.ts'
-import { streamOnCores } from '../shared/worker-pool.ts'
-import { type RunResult, resultOf } from './measures.ts'
-import { runInto } from './run.ts'
+import { type CoreWork, streamOnCores } from '../shared/worker-pool.ts'
+import { codeDigest } from './batch.ts'
+import type { EngineOptions } from './engine.ts'
+import { workFolders } from './folder.ts'
+import { traceFile } from './messages/trace-events.ts'
+import type { ExperimentReport } from './report.ts'
+import type { EngineName } from './support.ts'
 import type { Trial } from './trial.ts'
-import type { WorkAnswer, WorkOrder } from './worker.ts'
 
-export interface TrialsOptions {
-  /** An existing folder for scratch files, which are removed afterwards. */
+export interface WorkOrder {
+  readonly trial: Trial
+  /** The folder for the run's files. It need not exist. */
   readonly folder: string
-  readonly progress: (line: string) => void
-  readonly signal: AbortSignal
-  /** Stop at the first trial in the list that fails. It is the same one however many cores run the trials. */
-  readonly endsAtFailure: boolean
-  /** A folder for each trial's files. If absent, no files are kept. */
-  readonly keepIn?: readonly string[] | undefined
   /** Only a run that fails leaves its files there. */
-  readonly keepsOnlyFailed: boolean
-  readonly basePort: number | undefined
+  readonly keepsOnlyFailed?: boolean
+  readonly keepsMessages?: boolean
+  readonly showsProgress?: boolean
+  readonly basePort?: number | undefined
+  /** For one of many runs: the `codeDigest` of the user's files when the command began. A run with other code is refused. */
+  readonly inBatch?: { readonly code: string }
 }
 
-const workerFile = new URL('./worker.ts', import.meta.url)
-/** Progress is reported after this many runs, and at the end. */
-const toldEvery = 20
+export interface WorkAnswer {
+  readonly report: ExperimentReport
+  /** With `keepsMessages`: how many there were, and their file for Perfetto. */
+  readonly trace: { readonly messages: number; readonly content: Uint8Array } | undefined
+}
 
-/**
- * Returns the results in the order of the trials, or fewer if `endsAtFailure` stops early. All trials must use the same
- * engine.
- */
-export async function runTrials(trials: readonly Trial[], options: TrialsOptions): Promise<RunResult[]> {
-  if (trials[0]?.engine !== 'real') return onCores(trials, options)
-  const scratch = path.join(options.folder, 'scratch')
-  mkdirSync(scratch)
-  try {
-    return await inTurn(trials, scratch, options)
-  } finally {
-    rmSync(scratch, { recursive: true, force: true })
+/** Why a worker could not run a trial. */
+export interface Failure {
+  readonly failure: ReturnType<MupibError['toJSON']>
+}
+
+type Caller = Pick<EngineOptions, 'progress' | 'signal'>
+
+/** Runs a trial in this process. */
+export async function answerTo({ trial, inBatch, ...options }: WorkOrder, caller: Caller): Promise<WorkAnswer> {
+  const { recordInto } = await import('./run.ts')
+  const { report, run, code } = await recordInto(trial, { ...options, ...caller })
+  if (inBatch && inBatch.code !== codeDigest(Object.values(code))) {
+    rmSync(options.folder, { recursive: true, force: true })
+    throw new MupibError('bad_input', 'a file of your own has changed while the runs were made', {
+      hint: 'run the command again',
+    })
+  }
+  return { report, trace: run.messages && { messages: run.messages.length, content: traceFile(run, run.messages) } }
+}
+
+/** Runs the trials that `work` hands out. Throws the error of a trial that cannot be run, and the signal's reason. */
+export async function runTrials(
+  engine: EngineName,
+  work: CoreWork<WorkOrder, WorkAnswer>,
+  caller: Caller,
+): Promise<void> {
+  if (engine === 'simulated') return onCores(work)
+  for (let order = work.next(), number = 0; order; order = work.next()) {
+    // The logs of an interrupted run must not pass for those of this one.
+    rmSync(path.join(order.folder, workFolders.run), { recursive: true, force: true })
+    if (order.inBatch) caller.progress(order.trial.command)
+    work.onAnswer(await answerTo(order, caller), number++)
   }
 }
 
-async function onCores(trials: readonly Trial[], options: TrialsOptions): Promise<RunResult[]> {
-  const { progress, signal, endsAtFailure, keepIn, keepsOnlyFailed } = options
-  const answers: WorkAnswer[] = []
-  let next = 0
-  let done = 0
-  // A failure lowers `end`. Trials start in order, so every trial before it still gets its result.
-  let end = trials.length
-  await streamOnCores<WorkOrder, WorkAnswer>(workerFile, {
-    signal,
+function onCores(work: CoreWork<WorkOrder, WorkAnswer>): Promise<void> {
+  const orders: WorkOrder[] = []
+  return streamOnCores<WorkOrder, WorkAnswer | Failure>(new URL('./worker.ts', import.meta.url), {
+    ...work,
     next: () => {
-      if (next >= end) return undefined
-      const at = next++
-      return { trial: trials[at]!, keepIn: keepIn?.[at], keepsOnlyFailed }
+      const order = work.next()
+      if (order) orders.push(order)
+      return order
     },
     onAnswer: (answer, number) => {
-      answers[number] = answer
-      const isLast = 'failure' in answer || (endsAtFailure && answer.result.measures.outcome === 'fail')
-      if (isLast) end = Math.min(end, number + 1)
-      done += 1
-      if (done % toldEvery === 0 || done === trials.length) progress(`${done} of ${trials.length} runs done`)
+      if (!('failure' in answer)) return work.onAnswer(answer, number)
+      const { code, message, ...fields } = answer.failure
+      const { inBatch, trial } = orders[number]!
+      throw new MupibError(code as ErrorCode, inBatch ? `${message} (${trial.command})` : String(message), fields)
     },
-  })
-  return answers.slice(0, end).map((answer, at) => {
-    if ('result' in answer) return answer.result
-    const { code, message, ...fields } = answer.failure
-    throw new MupibError(code as ErrorCode, `${message} (${trials[at]!.command})`, fields)
   })
 }
 
-async function inTurn(trials: readonly Trial[], scratch: string, options: TrialsOptions): Promise<RunResult[]> {
-  const { progress, signal, endsAtFailure, keepIn, keepsOnlyFailed, basePort } = options
-  const all: RunResult[] = []
-  for (const [at, trial] of trials.entries()) {
-    progress(`run ${at + 1} of ${trials.length}: ${trial.command}`)
-    const report = await runInto(trial, {
-      folder: keepIn?.[at] ?? path.join(scratch, String(at + 1)),
-      progress,
-      signal,
-      keepsOnlyFailed,
-      basePort,
-    })
-    all.push(resultOf(report))
-    if (endsAtFailure && report.outcome === 'fail') break
-  }
-  return all
+/** Runs a single trial. Throws as `runTrials` does. */
+export async function runAlone(order: WorkOrder, caller: Caller): Promise<WorkAnswer> {
+  const [orders, answers]: [WorkOrder[], WorkAnswer[]] = [[order], []]
+  const onAnswer = (answer: WorkAnswer): void => void answers.push(answer)
+  await runTrials(order.trial.engine, { jobs: 1, signal: caller.signal, next: () => orders.pop(), onAnswer }, caller)
+  return answers[0]!
 }

@@ -1,30 +1,19 @@
-// A worker process for simulated runs: receives trials, and returns their measures.
+// A worker process for simulated runs: receives trials, and answers with their results.
+import { Worker } from 'node:worker_threads'
 import { MupibError } from '../../proto/errors.ts'
-import { type RunResult, resultOf } from './measures.ts'
-import { runInto, runTrial } from './run.ts'
-import type { Trial } from './trial.ts'
+import { printable } from '../../proto/formatting.ts'
+import { answerTo, type Failure, type WorkAnswer, type WorkOrder } from './trials.ts'
 
-export interface WorkOrder {
-  readonly trial: Trial
-  /** If set, the run's files are written to this folder. */
-  readonly keepIn: string | undefined
-  readonly keepsOnlyFailed: boolean
-}
-
-/** What a trial came to, or why it could not be run. */
-export type WorkAnswer = { readonly result: RunResult } | { readonly failure: ReturnType<MupibError['toJSON']> }
-
+// If the parent is killed, a thread ends this process, because a simulation that spins would never notice.
+const watch = `setInterval(() => process.ppid === ${process.ppid} || process.kill(process.pid, 'SIGKILL'), 500)`
+new Worker(watch, { eval: true, execArgv: [] }).unref()
 // Ctrl-C reaches every process of the terminal. Ignore it here, because the parent ends its workers.
 process.on('SIGINT', () => {})
 
-export default async function answer({ trial, keepIn, keepsOnlyFailed }: WorkOrder): Promise<WorkAnswer> {
+export default async function answer(order: WorkOrder): Promise<WorkAnswer | Failure> {
+  const progress = (line: string): void => void (order.showsProgress && process.stderr.write(`${printable(line)}\n`))
   try {
-    // No folder is needed, because a simulation writes only to its own in-memory files.
-    const options = { folder: '', progress: () => {}, signal: new AbortController().signal, keepsOnlyFailed }
-    const report = await (keepIn === undefined
-      ? runTrial(trial, options).then(record => record.report)
-      : runInto(trial, { ...options, folder: keepIn }))
-    return { result: resultOf(report) }
+    return await answerTo(order, { progress, signal: new AbortController().signal })
   } catch (error) {
     if (error instanceof MupibError) return { failure: error.toJSON() }
     throw error

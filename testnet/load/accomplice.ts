@@ -11,7 +11,7 @@ import { openAccounts } from '../network/accounts.ts'
 import type { NetworkFiles } from '../network/folders.ts'
 import type { SeededRandom } from '../shared/random.ts'
 import type { GenesisClient } from './genesis-client.ts'
-import { createOutsider, type Market, type Outsider, present, statementAt } from './market.ts'
+import { createOutsider, type NetworkClient, type Outsider, present, statementAt } from './network-client.ts'
 import { Purse } from './purse.ts'
 
 export class Accomplice {
@@ -67,7 +67,7 @@ export class Accomplice {
    * Opens the accomplice's accounts, and has the auditor send its open transfers. Returns the accomplice's balance, in
    * minor units.
    */
-  async collect({ files, banks, auditors }: Market, auditor: string): Promise<bigint> {
+  async collect({ files, banks, auditors }: NetworkClient, auditor: string): Promise<bigint> {
     await openAccounts(files, [this.#vendor.actor])
     await auditors.get(auditor)!('POST', '/flush', {})
     const key = toHex(this.#vendor.home.key.publicKey)

@@ -1,29 +1,29 @@
 // A user who works with the thief of an auditor's key. The thief makes several payments with the same tokens look
 // approved, by transfers of nothing and perhaps by blocks. After the revocation, the user takes them to an honest till.
 import { openAuditorHome } from '../../node/auditor/home.ts'
-import { signedCall } from '../../node/common/http/client.ts'
-import { CertificateChecks } from '../../node/common/http/identity.ts'
-import { identityOf } from '../../node/common/party/party-home.ts'
-import { serviceNamed } from '../../node/common/party/services.ts'
-import { openVendorHome } from '../../node/till/home.ts'
+import { openVendorHome } from '../../node/extensions/till.ts'
+import { identityOf } from '../../node/party/party-home.ts'
+import { serviceNamed } from '../../node/party/services.ts'
+import { signedCall } from '../../node/platform/http/client.ts'
+import { CertificateChecks } from '../../node/platform/http/identity.ts'
 import type { PresentedPayment } from '../../proto/payment/payment.ts'
 import { signStatement, statementToJson } from '../../proto/statements.ts'
 import type { Actor } from '../network/folders.ts'
 import type { SeededRandom } from '../shared/random.ts'
 import type { CheatingShopper, SignedPurchase } from './cheating-shopper.ts'
-import type { Market } from './market.ts'
+import type { NetworkClient } from './network-client.ts'
 
 const paymentsMax = 3
 
 export class Baiter {
-  readonly #market: Market
+  readonly #networkClient: NetworkClient
   readonly #openUser: () => Promise<CheatingShopper>
   #user: CheatingShopper | undefined
   /** The payments whose transfer the bank has confirmed. */
   readonly #prepared: SignedPurchase[] = []
 
-  constructor(market: Market, openUser: () => Promise<CheatingShopper>) {
-    this.#market = market
+  constructor(networkClient: NetworkClient, openUser: () => Promise<CheatingShopper>) {
+    this.#networkClient = networkClient
     this.#openUser = openUser
   }
 
@@ -33,7 +33,7 @@ export class Baiter {
     random: SeededRandom,
     putInBlock: (payment: PresentedPayment) => Promise<unknown>,
   ): Promise<void> {
-    const { files, tokenValue } = this.#market
+    const { files, tokenValue } = this.#networkClient
     const stolen = openAuditorHome(auditor.folder)
     const { network, fingerprint: signer, own, genesis } = stolen
     const vendor = openVendorHome(random.pick(files.vendors).folder)

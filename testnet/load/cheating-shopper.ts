@@ -1,11 +1,11 @@
 // A user without a wallet, who sends vendors payments that no wallet would sign, through all auditors in turn.
 import { randomBytes } from 'node:crypto'
-import { type CallerIdentity, replyBytes, signedCall } from '../../node/common/http/client.ts'
-import { CertificateChecks } from '../../node/common/http/identity.ts'
-import { MemberNews } from '../../node/common/party/members/member-news.ts'
-import { identityOf } from '../../node/common/party/party-home.ts'
-import { serviceNamed } from '../../node/common/party/services.ts'
-import { createMemoryDatabase } from '../../node/common/storage/memory-database.ts'
+import { MemberNews } from '../../node/party/members/member-news.ts'
+import { identityOf } from '../../node/party/party-home.ts'
+import { serviceNamed } from '../../node/party/services.ts'
+import { type CallerIdentity, replyBytes, signedCall } from '../../node/platform/http/client.ts'
+import { CertificateChecks } from '../../node/platform/http/identity.ts'
+import { createMemoryDatabase } from '../../node/platform/storage/memory-database.ts'
 import type { WalletHome } from '../../node/wallet/home.ts'
 import { checkWithdrawn } from '../../node/wallet/withdrawn.ts'
 import { readAuthorization } from '../../proto/payment/authorization.ts'
@@ -13,18 +13,22 @@ import { informationDigest } from '../../proto/payment/information.ts'
 import { type PresentedPayment, returnTo, returnToJson, userPaymentToJson } from '../../proto/payment/payment.ts'
 import type { Authorization } from '../../proto/statements.ts'
 import type { LooseToken } from '../../proto/token.ts'
+import type { TrustState } from '../../proto/trust/trust.ts'
+import type { CheatBehaviour } from '../paper/cheat.ts'
 import { pause } from '../shared/waiting.ts'
 import { asMade, type MadePayment, Purse } from './purse.ts'
 import {
   againMs,
   lastWordMs,
   type OpenOrder,
+  type Outcome,
   type Payment,
   refusalIn,
   Shopper,
   type ShopperOptions,
   serialOf,
   type TokensGone,
+  tokensFor,
   unlessBug,
 } from './shopper.ts'
 import type { Purchase } from './trace/trace.ts'
@@ -55,6 +59,8 @@ export class CheatingShopper extends Shopper {
   readonly #news: MemberNews
   #payments = 0
   #purchases = 0
+  /** W and γ, as an auditor last told them. */
+  #trustState: TrustState | undefined
 
   static async open(
     home: WalletHome,
@@ -81,7 +87,7 @@ export class CheatingShopper extends Shopper {
     return this.purse.balance
   }
 
-  #ask<T>(name: string, role: 'bank' | 'vendor', path: string, body: unknown): Promise<T> {
+  #ask<T>(name: string, role: 'bank' | 'vendor' | 'auditor', path: string, body: unknown): Promise<T> {
     const service = serviceNamed(this.home.servicesFile, name, role)
     return signedCall<T>(this.#caller, service, body === undefined ? 'GET' : 'POST', path, body)
   }
@@ -118,6 +124,30 @@ export class CheatingShopper extends Shopper {
     for (const token of tokens) this.#withdrawn.add(token)
     purse.add(tokens)
     return reply
+  }
+
+  /** Lets the user's own cheat, if it has one, choose how to pay. Throws `bad_input` if that cheat fails. */
+  override async buy(purchase: Purchase, dueAt?: number): Promise<Outcome> {
+    const { cheat } = this.options
+    if (!cheat) return super.buy(purchase, dueAt)
+    const auditor = this.#auditors[this.#payments % this.#auditors.length]!
+    try {
+      this.#trustState = await this.#ask<TrustState>(auditor, 'auditor', `/trust/${this.key}`, undefined)
+    } catch (error) {
+      unlessBug(error)
+    }
+    const { blockSize, gamma } = this.#trustState ?? { blockSize: cheat.w0, gamma: 0 }
+    const planned = { tokens: tokensFor(purchase, this.baseValue), doubleSpends: purchase.doubleSpends ?? 0 }
+    const outcome = await super.buy({ ...purchase, ...cheat.choose({ blockSize, gamma, ...planned }) }, dueAt)
+    const { purchase: made, tokens, result, waited } = outcome
+    if (result === 'delivered' || result === 'declined')
+      cheat.outcomes.push({
+        behaviour: made.behaviour as CheatBehaviour,
+        tokens,
+        isDelivered: result === 'delivered',
+        waited,
+      })
+    return outcome
   }
 
   protected async pay(purchase: Purchase, count: number): Promise<Payment> {

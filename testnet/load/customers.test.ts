@@ -9,7 +9,7 @@ test('creates many users in batches, and no more after a failure', () =>
   inScratch('customers', async folder => {
     const files = await createNetwork(join(folder, 'net'), { validators: ['v1'] })
     const down = () => Promise.reject(new Error('down'))
-    const market = {
+    const networkClient = {
       files,
       tokenValue: 1n,
       bank: down,
@@ -18,6 +18,6 @@ test('creates many users in batches, and no more after a failure', () =>
       auditors: new Map(),
     }
     const plans = Array.from({ length: 40 }, (_, at) => ({ name: `u${at}`, purchases: [], isHonest: true, tokens: 1 }))
-    await expect(openCustomers(market, plans, 1_000)).rejects.toThrow('down')
+    await expect(openCustomers(networkClient, plans, 1_000)).rejects.toThrow('down')
     expect(readdirSync(files.usersFolder).length).toBeLessThan(plans.length)
   }))

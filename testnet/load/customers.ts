@@ -1,15 +1,15 @@
 // Creates users with a wallet or a purse, money and tokens.
 
-import { groupBy } from '../../node/common/runtime/lists.ts'
+import { groupBy } from '../../node/platform/runtime/lists.ts'
 import { CheatingShopper } from './cheating-shopper.ts'
-import { type Market, openUser } from './market.ts'
+import { type NetworkClient, openUser } from './network-client.ts'
 import type { Customer } from './shop.ts'
 import { type ShopperOptions, tokensFor } from './shopper.ts'
 import { isHonestUser, type Purchase } from './trace/trace.ts'
 import { WalletShopper } from './wallet-shopper.ts'
 
 /** A user to create, and its purchases. */
-export interface CustomerPlan {
+export interface CustomerPlan extends Pick<ShopperOptions, 'cheat'> {
   readonly name: string
   readonly purchases: Iterable<Purchase>
   /** False for a user that signs payments no wallet would sign. */
@@ -43,7 +43,7 @@ const usersAtOnce = 32
 
 /** Creates the users with folders, accounts and tokens. If one fails, closes the others and throws. */
 export async function openCustomers(
-  market: Market,
+  networkClient: NetworkClient,
   plans: readonly CustomerPlan[],
   deadlineMs: number,
 ): Promise<Customer[]> {
@@ -51,9 +51,14 @@ export async function openCustomers(
   const open = async (plan: CustomerPlan): Promise<Customer> => {
     const { name, purchases, isHonest, tokens, spendsLarge = false, startsEmpty, money = 0n, auditors, bank } = plan
     const chosen = { ...(bank !== undefined && { bank }), ...(auditors && { auditor: auditors[0]! }) }
-    const home = await openUser(market, name, money + BigInt(tokens) * market.tokenValue, chosen)
-    const denominations = market.denominations && (isHonest || spendsLarge)
-    const options: ShopperOptions = { deadlineMs, denominations, ...(money > 0n ? { order: tokens } : {}) }
+    const home = await openUser(networkClient, name, money + BigInt(tokens) * networkClient.tokenValue, chosen)
+    const denominations = networkClient.denominations && (isHonest || spendsLarge)
+    const options: ShopperOptions = {
+      deadlineMs,
+      denominations,
+      cheat: plan.cheat,
+      ...(money > 0n ? { order: tokens } : {}),
+    }
     const shopper = await (isHonest ? WalletShopper.open(home, options) : CheatingShopper.open(home, options, auditors))
     opened.push({ shopper, purchases })
     if (!startsEmpty) await shopper.withdraw(tokens)

@@ -111,13 +111,13 @@ export class Purse {
         const taken = this.take(count)
         const models = taken.splice(0, bad ?? 1)
         this.#free.unshift(...models)
-        return { tokens: [...models.map(model => this.#forge(model)), ...taken], taken }
+        return { tokens: [...models.map(model => this.forge(model)), ...taken], taken }
       }
     }
   }
 
   /** Makes a token of a publication that does not exist, signed by the holder instead of the bank. */
-  #forge({ group }: LooseToken): LooseToken {
+  forge({ group }: LooseToken): LooseToken {
     const made = { ...group, publication: forgedPublicationMin + randomInt(2 ** 30) }
     return { group: made, index: 0, signature: signToken(groupDigest(bytesOfHex(this.#network), made), 0, this.key) }
   }
@@ -131,7 +131,7 @@ export class Purse {
 const dayMs = 86_400_000
 
 /** Extends a token's life by a day, which invalidates the bank's signature. */
-function alter(token: LooseToken): LooseToken {
+export function alter(token: LooseToken): LooseToken {
   const { payBy, expiry } = token.group
   return { ...token, group: { ...token.group, payBy: payBy + dayMs, expiry: expiry + dayMs } }
 }

@@ -1,12 +1,12 @@
 // Has vendors refund some delivered purchases through their tills: whole, in part, or a part and then the rest. They
 // repeat refunds, as they would after a lost answer, and that must change nothing, also if the bank was restored meanwhile.
 import { setMaxListeners } from 'node:events'
-import { atMost } from '../../node/common/runtime/timers.ts'
+import { atMost } from '../../node/platform/runtime/timers.ts'
 import type { Digest } from '../../proto/crypto/hash.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { actorNamed, type NetworkFiles } from '../network/folders.ts'
 import { SeededRandom } from '../shared/random.ts'
-import { tillOperator } from './market.ts'
+import { tillOperator } from './network-client.ts'
 import { type Outcome, unlessBug } from './shopper.ts'
 
 /** Without an amount, all that is left of the price. */

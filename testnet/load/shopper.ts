@@ -10,6 +10,7 @@ import { MupibError } from '../../proto/errors.ts'
 import { limits } from '../../proto/limits.ts'
 import { serialText } from '../../proto/payment/serial.ts'
 import type { LooseToken } from '../../proto/token.ts'
+import type { OwnCheat } from '../paper/cheat.ts'
 import type { Purchase } from './trace/trace.ts'
 
 /** The outcome of a purchase. */
@@ -54,6 +55,8 @@ export interface ShopperOptions {
   readonly denominations?: boolean
   /** How long after signing a payment may still be presented. */
   readonly deadlineMs: number
+  /** Chooses how a user without a wallet pays, whatever its purchases plan. */
+  readonly cheat?: OwnCheat | undefined
 }
 
 export type OpenOrder = Pick<Withdrawal, 'order' | 'count' | 'value'>

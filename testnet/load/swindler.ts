@@ -1,10 +1,12 @@
 // A vendor that signs a refusal but presents the payment anyway, to get the money. It presents at once, or around the
 // deadline, when the user asks the auditor to free the tokens (U3).
+
 import { setMaxListeners } from 'node:events'
 import type { FastifyInstance } from 'fastify'
-import { CertificateChecks } from '../../node/common/http/identity.ts'
-import { bodyLimits, createServer, listen } from '../../node/common/http/server.ts'
-import { identityOf } from '../../node/common/party/party-home.ts'
+import { identityOf } from '../../node/party/party-home.ts'
+import { CertificateChecks } from '../../node/platform/http/identity.ts'
+import { bodyLimits } from '../../node/platform/http/request.ts'
+import { createServer, listen } from '../../node/platform/http/server.ts'
 import type { VendorHome } from '../../node/till/home.ts'
 import type { Digest } from '../../proto/crypto/hash.ts'
 import { certificateToText } from '../../proto/payment/certificate-text.ts'
@@ -14,7 +16,7 @@ import { openAccounts } from '../network/accounts.ts'
 import type { NetworkFiles } from '../network/folders.ts'
 import { SeededRandom } from '../shared/random.ts'
 import { pause } from '../shared/waiting.ts'
-import { createOutsider, present } from './market.ts'
+import { createOutsider, present } from './network-client.ts'
 import { unlessBug } from './shopper.ts'
 import type { Purchase } from './trace/trace.ts'
 

@@ -2,14 +2,14 @@
 
 import { dirname } from 'node:path'
 import { backUp } from '../../cli/wallet/operations.ts'
-import { atMost } from '../../node/common/runtime/timers.ts'
-import { type Entry, isOpenEntry, type PaymentEntry, type Withdrawal } from '../../node/wallet/entries.ts'
+import { FullWallet } from '../../node/extensions/wallet.ts'
+import { atMost } from '../../node/platform/runtime/timers.ts'
+import { isOpenEntry, type PaymentEntry, type WalletEntry, type Withdrawal } from '../../node/wallet/entries.ts'
 import { openWalletHome, type WalletHome } from '../../node/wallet/home.ts'
 import type { Recovered } from '../../node/wallet/recovery/recovery.ts'
 import { worthOf } from '../../node/wallet/rules.ts'
-import { WalletCore } from '../../node/wallet/wallet.ts'
 import { pause } from '../shared/waiting.ts'
-import { sellAgain } from './market.ts'
+import { sellAgain } from './network-client.ts'
 import {
   againMs,
   lastWordMs,
@@ -29,7 +29,7 @@ import type { Purchase } from './trace/trace.ts'
  * Returns whether the auditor approved a payment whose vendor signed a refusal. The wallet keeps such a payment in the
  * state `claim`.
  */
-const isSwindled = (entry: Entry): boolean =>
+const isSwindled = (entry: WalletEntry): boolean =>
   entry.kind === 'payment' && entry.state === 'claim' && entry.receipt !== undefined
 
 const isOpen = (entry: PaymentEntry): boolean => isOpenEntry(entry) && !isSwindled(entry)
@@ -45,7 +45,7 @@ const pauseAfter = (since: number, signal: AbortSignal): Promise<void> =>
 
 export class WalletShopper extends Shopper {
   /** Replaced at each restart. */
-  wallet: WalletCore
+  wallet: FullWallet
   #restarting: Promise<void> | undefined
   #recovery: Promise<unknown> | undefined
   /** When the last complete recovery began, in milliseconds since 1970. */
@@ -53,13 +53,13 @@ export class WalletShopper extends Shopper {
   /** How far the last recovery came with each open entry. */
   #recovered: Recovered | undefined
 
-  private constructor(wallet: WalletCore, options: ShopperOptions) {
+  private constructor(wallet: FullWallet, options: ShopperOptions) {
     super(wallet.home, options)
     this.wallet = wallet
   }
 
   static async open(home: WalletHome, options: ShopperOptions): Promise<WalletShopper> {
-    return new WalletShopper(await WalletCore.open({ home }), options)
+    return new WalletShopper(await FullWallet.open({ home }), options)
   }
 
   /** Closes the wallet in the middle of its work and opens it again, as between two commands. */
@@ -68,7 +68,7 @@ export class WalletShopper extends Shopper {
     const reopen = async (): Promise<void> => {
       await this.wallet.close()
       await meanwhile?.(folder)
-      this.wallet = await WalletCore.open({ home: openWalletHome(folder) })
+      this.wallet = await FullWallet.open({ home: openWalletHome(folder) })
       this.#recovered = undefined
       this.#restarting = undefined
     }
@@ -101,12 +101,12 @@ export class WalletShopper extends Shopper {
     await this.#recoverWhile(() => this.#recovered!.outcomes.some(({ problem }) => problem?.code === 'too_early'))
   }
 
-  #withWallet<T>(work: (wallet: WalletCore) => Promise<T>): Promise<T> {
+  #withWallet<T>(work: (wallet: FullWallet) => Promise<T>): Promise<T> {
     return this.#restarting !== undefined ? this.#restarting.then(() => this.#withWallet(work)) : work(this.wallet)
   }
 
   /** Reads the wallet's store, and begins again if a restart closes it meanwhile. */
-  #read<T>(read: (wallet: WalletCore) => Promise<T>): Promise<T> {
+  #read<T>(read: (wallet: FullWallet) => Promise<T>): Promise<T> {
     return this.#withWallet(wallet =>
       read(wallet).catch(error => {
         const isReplaced = this.#restarting !== undefined || wallet !== this.wallet
@@ -125,7 +125,7 @@ export class WalletShopper extends Shopper {
   }
 
   protected async order(count: number, until: number): Promise<void> {
-    const isAwaited = ({ kind }: Entry): boolean => kind === 'withdrawal' && Date.now() <= until
+    const isAwaited = ({ kind }: WalletEntry): boolean => kind === 'withdrawal' && Date.now() <= until
     try {
       await this.#withWallet<unknown>(wallet =>
         this.options.denominations ? wallet.withdrawAmount(BigInt(count) * this.baseValue) : wallet.withdraw(count),
@@ -190,7 +190,7 @@ export class WalletShopper extends Shopper {
   /** Recovers the tokens of payments that vendors refused. Only the auditor's answer can free them. */
   async reclaim(): Promise<void> {
     // After long faults, the wait for some payments may already be over, so recover once for those.
-    const isOverdue = (entry: Entry): boolean => entry.kind === 'payment' && Date.now() >= givesUpAt(entry)
+    const isOverdue = (entry: WalletEntry): boolean => entry.kind === 'payment' && Date.now() >= givesUpAt(entry)
     if (this.wallet.state.openEntries.some(isOverdue)) await this.#recover()
     await Promise.all(this.wallet.state.openEntries.map(entry => entry.kind === 'payment' && this.#lastWordOn(entry)))
     // Also finish withdrawals and returns: a fault may have started some that nobody else waits for.
@@ -238,7 +238,7 @@ export class WalletShopper extends Shopper {
   }
 
   /** Recovers until none of these entries is open, or the shopper closes. By default all, including what a crash left. */
-  settle(isMeant: (entry: Entry) => boolean = () => true): Promise<void> {
+  settle(isMeant: (entry: WalletEntry) => boolean = () => true): Promise<void> {
     return this.#recoverWhile(() => this.wallet.state.openEntries.some(isMeant))
   }
 

@@ -1,7 +1,7 @@
 // docs/reference/commands.md: every command, argument and option that the help shows, taken from the command tree.
 import type { Argument, Option } from 'commander'
 import type { Command } from '../../cli/terminal/program.ts'
-import { exitCodes } from '../../node/common/runtime/errors.ts'
+import { exitCodes } from '../../node/platform/runtime/errors.ts'
 import { code, escaped, page, table } from './markdown.ts'
 
 const exitMeanings: Readonly<Record<keyof typeof exitCodes, string>> = {

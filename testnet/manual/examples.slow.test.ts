@@ -1,4 +1,4 @@
-// README's ways in and the programs in docs/examples/, run as they are printed.
+// README's ways in, the tour's payments and cheats, and the programs in docs/examples/, run as they are printed.
 import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { expect, test } from 'vitest'
@@ -39,6 +39,39 @@ const promisedBy = program => [...program.matchAll(/\/\/ → (.*\n)/g)].map(([, 
 
 test('a local network delivers with a dead validator', { timeout }, async () => {
   expect(await run(wayIn('A local network').sh)).toContain('"state":"delivered"')
+})
+
+test('the tour leads to all four verdicts, and trust falls as its table says', { timeout }, async () => {
+  const [page] = read('docs/getting-started/local-network.md').split('## Break it')
+  const typed = [...page.matchAll(/^npx (mupib (?!testnet console).*?)(?: +#.*)?$/gm)].map(([, command]) =>
+    command.includes('testnet cheat') ? `${command} --no-json > said; eval "$(grep '^  mupib' said)"` : command,
+  )
+  const afterwards = [
+    'user pay --user alice --vendor vendor-2 --item tea --price 1',
+    'auditor flush',
+    'auditor books --reconcile',
+    'testnet down',
+  ]
+  const script = ['PATH="$PWD/node_modules/.bin:$PATH"', ...typed, ...afterwards.map(command => `mupib ${command}`)]
+  const results = (await run(script.join('\n')))
+    .trim()
+    .split('\n')
+    .map(line => JSON.parse(line))
+  const promised = [...page.matchAll(/^\| `[a-z-]+` +\| `(\d\d)` +\| +(\d+) \| +([\d.]+) \| +(\d+) \|$/gm)]
+  const verdicts = results.filter(result => result.token?.verdict && result.statement).map(({ token }) => token.verdict)
+  expect(verdicts).toEqual(['11', ...promised.map(([, verdict]) => verdict)])
+  expect(new Set(verdicts).size).toBe(4)
+  const trusts = results
+    .filter(result => 'gamma' in result)
+    .map(({ gamma, trust, blockSize }) => `${gamma} ${trust} ${blockSize}`)
+  expect(trusts).toEqual(promised.map(row => row.slice(2).join(' ')))
+  expect(
+    results
+      .findLast(result => result[0]?.guilty)
+      .map(({ kind, guilty }) => `${kind} ${guilty}`)
+      .sort(),
+  ).toEqual(['double_selling vendor-1', 'double_spending alice'])
+  expect(results.findLast(({ state }) => state).state).toBe('delivered')
 })
 
 test('the experiment passes and writes its report', { timeout }, async () => {

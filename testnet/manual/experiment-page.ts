@@ -6,7 +6,7 @@ import { invariants } from '../experiments/file/invariants.ts'
 import { actionNames, manifestSchema } from '../experiments/file/manifest.ts'
 import { consensusActions, partiesKeys } from '../experiments/file/scope.ts'
 import { engineNames, givesFault } from '../experiments/support.ts'
-import { shippedRegions, shippedRoundTripMs } from '../network/relay/round-trips.ts'
+import { shippedRegions, shippedRoundTripMs } from '../network/fault-proxy/round-trips.ts'
 import { code, page, table } from './markdown.ts'
 
 type Schema = z.core.JSONSchema.JSONSchema

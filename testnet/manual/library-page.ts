@@ -14,7 +14,7 @@ interface Declaration {
 
 const docComment = String.raw`(/\*\*(?:(?!\*/).)*\*/\n)?`
 const declaration = new RegExp(
-  String.raw`${docComment}^export (?:interface (\w+)[^\n]*\n(.*?)^\}|(?:async )?(?:type|function|class|const) (\w+))`,
+  String.raw`${docComment}^export (?:interface (\w+)[^\n]*\n(.*?)^\}|(?:async )?(?:type|function\*?|class|const) (\w+))`,
   'gms',
 )
 const member = /^ {2}(?:(\/\*\*(?:(?!\*\/).)*\*\/\n) {2})?(?:readonly )?(\w+\??)(?:: |(?=\())([^\n]*)/gms

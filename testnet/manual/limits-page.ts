@@ -6,14 +6,16 @@ import { escaped, page } from './markdown.ts'
 /** The headings of the page, in order. A file belongs to the first area that matches its path. */
 const areas: readonly (readonly [heading: string, paths: RegExp])[] = [
   ['Consensus', /^consensus\//],
-  ['Ledger, charters and proofs', /^(proto|node\/ledger|node\/common\/ledger-client)\//],
+  ['Ledger, charters and proofs', /^(proto|node\/ledger|node\/party\/ledger-client)\//],
   ['Validators', /^node\/validator\//],
-  ['Connections and requests', /^node\/common\/(p2p|http)\//],
-  ['Stores', /^node\/common\/(storage|postgres)\//],
+  ['Connections and requests', /^node\/platform\/(p2p|http)\//],
+  ['Stores', /^node\/(platform\/storage|extensions\/postgres)\//],
   ['Banks', /^(node|cli)\/bank\//],
   ['Auditors', /^(node|cli)\/auditor\//],
-  ['Tills and paywalls', /^(node|cli)\/(till|paywall)\//],
+  ['Tills', /^(node|cli)\/till\//],
   ['Wallets', /^(node|cli)\/wallet\//],
+  ['Bank files and joining', /^node\/extensions\/(bank-files|joining)\//],
+  ['Channels, tabs and paywalls', /^node\/extensions\/(channels|tabs|paywall)\//],
   ['Shared code and tools', /^/],
 ]
 

@@ -4,16 +4,16 @@ import { memberFileKeys } from '../../cli/key/member-file.ts'
 import { unitsMs } from '../../cli/terminal/durations.ts'
 import { auditorSettings } from '../../node/auditor/home.ts'
 import { bankSettings } from '../../node/bank/home.ts'
-import { postgresSettings } from '../../node/common/postgres/setting.ts'
-import { keyFileKeys } from '../../node/common/runtime/network-files.ts'
-import { ledgerSettings, partySettings, serviceSettings } from '../../node/common/runtime/settings/shared.ts'
-import { type Default, settingsIn, type Table } from '../../node/common/runtime/settings/table.ts'
-import { vendorSettings } from '../../node/till/home.ts'
+import { vendorSettings } from '../../node/extensions/till.ts'
+import { postgresSettings } from '../../node/party/postgres-setting.ts'
+import { keyFileKeys } from '../../node/platform/runtime/network-files.ts'
+import { ledgerSettings, partySettings, serviceSettings } from '../../node/platform/runtime/settings/shared.ts'
+import { type Default, type SettingsTable, settingsIn } from '../../node/platform/runtime/settings/table.ts'
 import { validatorSettings } from '../../node/validator/config.ts'
 import { walletSettings } from '../../node/wallet/home.ts'
 import { defaultLimits, type GenesisKeys, genesisFormat, genesisKeys } from '../../proto/genesis.ts'
 import { localTiming } from '../network/create.ts'
-import { relaySettings } from '../network/relay/serve.ts'
+import { faultProxySettings } from '../network/fault-proxy/serve.ts'
 import { code, page, table } from './markdown.ts'
 
 export const environment: readonly (readonly string[])[] = [
@@ -53,7 +53,7 @@ function defaultText(key: string, fallback: Default): string {
 
 const head = ['key', 'meaning', 'default']
 
-function keysOf(declared: Table): string {
+function keysOf(declared: SettingsTable): string {
   const settings = settingsIn(declared).filter(({ meaning }) => meaning !== '')
   const rows = settings.map(({ key, meaning, fallback }) => {
     const parent = settings.findLast(other => key.startsWith(`${other.key}.`))
@@ -120,7 +120,7 @@ network. Every key but \`governance\` is required; the defaults are what \`testn
     keysOf(memberFileKeys),
     '## Relay',
     "`testnet up` writes the relay's `config.json`. It also keeps `network.json`, its own list of the processes.",
-    keysOf(relaySettings),
+    keysOf(faultProxySettings),
     '## Environment variables',
     table(
       ['variable', 'meaning', 'default'],

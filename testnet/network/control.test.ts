@@ -7,14 +7,15 @@ import { syncBuiltinESMExports } from 'node:module'
 import * as net from 'node:net'
 import * as os from 'node:os'
 import * as path from 'node:path'
-import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
-import { writeRunFile } from '../../node/common/runtime/run-file.ts'
+import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
+import { writeRunFile } from '../../node/platform/runtime/run-file.ts'
 import { steadyPort } from '../../node/testing/p2p.ts'
 import { eventually } from '../../node/testing/waiting.ts'
 import { killActor, killUnder, pauseActor, stopActor, stopNetwork } from './control.ts'
 import { type Actor, networkFiles } from './folders.ts'
 import { upNetwork } from './network.ts'
 import { processesOf } from './process-table.ts'
+import { startProcess } from './start-process.ts'
 import { networkStatus } from './status.ts'
 import { killStrays } from './strays.ts'
 
@@ -136,6 +137,23 @@ test.skipIf(process.platform !== 'linux')('a process that was killed has let go 
   const server = net.createServer().listen(steadyPort, '127.0.0.1')
   await once(server, 'listening')
   server.close()
+})
+
+test('progress, status and the timeout all say what a starting process waits for', async ({ signal }) => {
+  const files = network()
+  const waiting = 'waiting: 1 of 4 validators answer'
+  const log = JSON.stringify(`${waiting}\n{"event":"validators_needed"}\nstill waiting: some advice\n`)
+  // The options make Node run this script instead of the program.
+  const nodeOptions = ['-e', `process.stderr.write(${log});${idle}`]
+  const told = Promise.withResolvers<string>()
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] })
+  const start = startProcess(files.bank, 30_000, signal, { nodeOptions, progress: told.resolve })
+  onTestFinished(() => void vi.useRealTimers())
+  const [line, { bank }] = [await told.promise, await networkStatus(files)]
+  vi.advanceTimersByTime(30_000)
+  await expect(start).rejects.toThrow(`bank did not start: not ready after 30 s; ${waiting}`)
+  expect(line).toBe(`bank: ${waiting}`)
+  expect(bank).toMatchObject({ state: 'starting', reason: waiting })
 })
 
 test('stopNetwork reaps what a crashed runner left, without any file that names it', async () => {

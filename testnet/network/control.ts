@@ -1,6 +1,6 @@
 // Stops, kills, pauses, resumes and restarts the processes of a network. A process is identified by its command line
 // and working directory.
-import { removeFile } from '../../node/common/runtime/files.ts'
+import { removeFile } from '../../node/platform/runtime/files.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { noteEnd } from './by-hand/journal.ts'
 import { clockShiftOf, setClock } from './clock/clock.ts'
@@ -112,7 +112,7 @@ export async function killUnder(folder: string, isMeant = (_: ProcessEntry): boo
 }
 
 /**
- * Stops all processes of the network: vendors, then auditors, then banks, then validators and the relay. That
+ * Stops all processes of the network: vendors, then auditors, then banks, then validators and the fault proxy. That
  * ends all faults. Safe to repeat.
  */
 export async function stopNetwork(network: NetworkFiles): Promise<ReadonlyMap<string, Ending>> {

@@ -5,11 +5,11 @@ import * as net from 'node:net'
 import * as os from 'node:os'
 import * as path from 'node:path'
 import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
-import { publicKeyIn } from '../../cli/key/encrypted-key.ts'
 import { openAuditorHome } from '../../node/auditor/home.ts'
-import { readCertificateFile } from '../../node/common/party/party-home.ts'
+import { openVendorHome } from '../../node/extensions/till.ts'
+import { readCertificateFile } from '../../node/party/party-home.ts'
+import { publicKeyIn } from '../../node/platform/runtime/encrypted-key.ts'
 import { steadyAddress } from '../../node/testing/p2p.ts'
-import { openVendorHome } from '../../node/till/home.ts'
 import { newestRules } from '../../proto/charter/charter.ts'
 import { parseGenesis } from '../../proto/genesis.ts'
 import { parseCurrency } from '../../proto/money.ts'
@@ -17,7 +17,7 @@ import { createNetwork, localTiming } from './create.ts'
 import {
   editConfig,
   openNetwork,
-  peersFileBehindRelay,
+  peersFileBehindProxy,
   portsFileOf,
   validatorNames,
   withVendor,
@@ -177,7 +177,7 @@ describe('upNetwork', () => {
     onTestFinished(() => void taken.close())
     const { port } = taken.address() as net.AddressInfo
     const network = await createNetwork(home, { validators: ['v1', 'v2'], relay: true })
-    const books = [network.peersFile, path.join(home, peersFileBehindRelay('v1')), network.servicesFile]
+    const books = [network.peersFile, path.join(home, peersFileBehindProxy('v1')), network.servicesFile]
     for (const file of books) writeJson(file, { bank: 'old', foreign: 'kept' })
     editConfig(network.bank.configFile, () => ({ http: { host: '127.0.0.1', port } }))
     editConfig(network.validators[0]!.configFile, () => ({ listen: [steadyAddress] }))

@@ -6,7 +6,7 @@
 import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { Level } from 'level'
-import { toMupibError } from '../../node/common/runtime/errors.ts'
+import { toMupibError } from '../../node/platform/runtime/errors.ts'
 
 /** Name of the lock in its folder. */
 export const lockName = '.runner'

@@ -1,14 +1,16 @@
 // The files of a local network: one directory with genesis and peers, and one folder per process with its config, keys, store and log.
 
+import * as fs from 'node:fs'
 import * as path from 'node:path'
+import type { OwnFile, OwnSettings } from '../../cli/own-code/load.ts'
+import { quoted } from '../../cli/terminal/advice.ts'
 import { type AdversaryName, isAdversaryName } from '../../consensus/adversaries/index.ts'
-import { readJson, statOf, writeAtomic } from '../../node/common/runtime/files.ts'
+import { readConfig, readJson, statOf, writeAtomic } from '../../node/platform/runtime/files.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { toJson } from '../../proto/formatting.ts'
 import { limits } from '../../proto/limits.ts'
 import { isName } from '../../proto/records.ts'
-import type { AdversaryOptions } from './byzantine/custom.ts'
-import { type Geography, isGeography, withNodes } from './relay/geography.ts'
+import { type Geography, isGeography, withNodes } from './fault-proxy/geography.ts'
 
 /** The kinds of process that have a key and a certificate. */
 export type PartyKind = 'validator' | 'bank' | 'auditor' | 'vendor'
@@ -44,12 +46,14 @@ export interface NetworkNames {
   /** Users pay through the first one by default. */
   readonly auditors: readonly string[]
   readonly vendors: readonly string[]
-  /** True where a relay stands between the validators: see testnet/network/relay/relay.ts. */
+  /** True where a fault proxy stands between the validators: see testnet/network/fault-proxy/proxy.ts. */
   readonly relay?: boolean
-  /** The validators' regions and bandwidth, which the relay applies. */
+  /** The validators' regions and bandwidth, which the fault proxy applies. */
   readonly geography?: Geography | undefined
   /** Validators that misbehave on purpose, and how. */
   readonly byzantine?: Byzantine
+  /** A variant of the consensus rules, which all validators run. Its bundle's path is relative to the network's folder. */
+  readonly variant?: OwnFile | undefined
   /** The seed of the adversaries' randomness. */
   readonly seed?: number
   /** The port from which all processes get theirs, also those that join later. */
@@ -60,7 +64,7 @@ export interface NetworkNames {
 export interface Misbehaviour {
   /** A name, or a file with built code; its path is relative to the network's folder. */
   readonly adversary: string
-  readonly options?: AdversaryOptions
+  readonly options?: OwnSettings
   /** If true, the validator is honest until the file at `beginFileIn` exists. */
   readonly later?: boolean
 }
@@ -91,10 +95,11 @@ export interface NetworkFiles {
   readonly auditors: readonly Actor[]
   readonly vendors: readonly Actor[]
   /** What forwards between the validators, if there is one. */
+  /** The fault proxy, which injects the faults of links. Commands, folders and JSON call this process `relay`. */
   readonly relay: Actor | undefined
   /** The names from which all other fields are derived. */
   readonly names: Required<NetworkNames>
-  /** Validators first, then banks, auditors and vendors, and the relay, which has no key, at the end. */
+  /** Validators first, then banks, auditors and vendors, and the fault proxy, which has no key, at the end. */
   readonly actors: readonly Actor[]
 }
 
@@ -123,11 +128,14 @@ function actorAt(dir: string, name: string, kind: ActorKind, own: string, comman
 /** Returns the file in a validator's folder whose creation tells a delayed adversary to start misbehaving. */
 export const beginFileIn = (folder: string): string => path.join(folder, 'misbehave')
 
-function validatorAt(root: string, name: string, { byzantine, seed }: Required<NetworkNames>): Actor {
+function validatorAt(root: string, name: string, { byzantine, variant, seed }: Required<NetworkNames>): Actor {
   const folder = path.join('validators', name)
   const config = ['--config', path.join(folder, 'config.json')]
+  const actorWith = (command: string[]): Actor => actorAt(root, name, 'validator', folder, command)
+  const rules = variant ? ['--variant', JSON.stringify(variant)] : []
+  const wrapped = ['testnet', 'byzantine', ...config, ...rules, '--seed', String(seed)]
   const given = byzantine[name]
-  if (given === undefined) return actorAt(root, name, 'validator', folder, ['node', 'start', ...config])
+  if (given === undefined) return actorWith(variant ? wrapped : ['node', 'start', ...config])
   const accomplices = Object.keys(byzantine).filter(other => other !== name)
   const { adversary, options, later }: Misbehaviour = typeof given === 'string' ? { adversary: given } : given
   const lies = [
@@ -135,11 +143,9 @@ function validatorAt(root: string, name: string, { byzantine, seed }: Required<N
     adversary,
     ...(options ? ['--options', JSON.stringify(options)] : []),
     ...(later ? ['--later'] : []),
-    '--seed',
-    String(seed),
     ...(accomplices.length > 0 ? ['--accomplices', accomplices.join(',')] : []),
   ]
-  return actorAt(root, name, 'validator', folder, ['testnet', 'byzantine', ...config, ...lies])
+  return actorWith([...wrapped, ...lies])
 }
 
 /**
@@ -162,6 +168,7 @@ export function networkFiles(dir: string, given: NetworkNames): NetworkFiles {
     relay: given.relay === true,
     geography: given.geography && withNodes(given.geography, given.validators),
     byzantine: given.byzantine ?? {},
+    variant: given.variant,
     seed: given.seed ?? 1,
     basePort: given.basePort,
   }
@@ -194,10 +201,10 @@ export function networkFiles(dir: string, given: NetworkNames): NetworkFiles {
   }
 }
 
-/** Returns the path, relative to the network, of a validator's address book with the relay's ports. */
-export const peersFileBehindRelay = (validator: string): string => path.join('relay', 'peers', `${validator}.json`)
+/** Returns the path, relative to the network, of a validator's address book with the fault proxy's ports. */
+export const peersFileBehindProxy = (validator: string): string => path.join('relay', 'peers', `${validator}.json`)
 
-/** Where the relay keeps its ports. */
+/** Where the fault proxy keeps its ports. */
 export const portsFileOf = (relay: Actor): string => path.join(relay.folder, 'ports.json')
 
 const networkFileOf = (dir: string): string => path.join(dir, 'network.json')
@@ -205,6 +212,29 @@ const networkFileOf = (dir: string): string => path.join(dir, 'network.json')
 /** True if a network was made in the directory before. */
 export function networkExists(dir: string): boolean {
   return statOf(networkFileOf(path.resolve(dir))) !== undefined
+}
+
+/** Returns a folder and those in it that `testnet generate` has made for a member or the authority. */
+export function memberFolders(dir: string): string[] {
+  const inside = statOf(dir)?.isDirectory() ? fs.readdirSync(dir, { withFileTypes: true }) : []
+  const folders = inside.filter(entry => !entry.isFile()).map(({ name }) => path.join(dir, name))
+  const isMembers = (folder: string): boolean =>
+    ['peers.json', 'certificate.pem'].every(file => fs.existsSync(path.join(folder, file)))
+  return [dir, ...folders].filter(isMembers)
+}
+
+/** Returns whether a folder holds a network from `testnet generate`, or any part of one. */
+export const isDeployment = (dir: string): boolean => !networkExists(dir) && memberFolders(dir).length > 0
+
+/** Says what to use instead of a command for local networks, which cannot see or control a deployment's processes. */
+function notLocal(dir: string): MupibError {
+  const validator = memberFolders(dir).find(folder => {
+    const file = path.join(folder, 'config.json')
+    return statOf(file) && readConfig(file).has('listen')
+  })
+  return new MupibError('not_found', `${dir} belongs to a network from "testnet generate", not to a local one`, {
+    hint: `ask each member on its host: "mupib node status --dir ${validator ? quoted(validator) : 'FOLDER'}" for a validator, and likewise "bank status" and "auditor status"`,
+  })
 }
 
 const areNames = (value: unknown): value is string[] =>
@@ -217,6 +247,7 @@ const areAdversaries = (value: unknown): value is Byzantine =>
 
 /** The network made in a directory before. Throws `not_found` if there is none, `bad_config` if its list is damaged. */
 export function openNetwork(dir: string): NetworkFiles {
+  if (isDeployment(dir)) throw notLocal(path.resolve(dir))
   if (!networkExists(dir))
     throw new MupibError('not_found', `no network in ${path.resolve(dir)}`, {
       hint: 'start one with "mupib testnet up", or name its directory with --dir',

@@ -2,12 +2,16 @@
 import * as fs from 'node:fs'
 import { PassThrough } from 'node:stream'
 import { expect, it, onTestFinished, vi } from 'vitest'
-import { isEncryptedKey } from '../../cli/key/encrypted-key.ts'
 import { folderWith } from '../../cli/testing/folder.ts'
 import { run } from '../../cli/testing/in-process.ts'
 import { openAuditorHome } from '../../node/auditor/home.ts'
 import { openBankHome } from '../../node/bank/home.ts'
-import { openTill } from '../../node/paywall/open-till.ts'
+import { openTill } from '../../node/extensions/paywall/seller/open-till.ts'
+import { openPartyStore } from '../../node/party/party-store.ts'
+import { whileStarting } from '../../node/party/service/waiting-server.ts'
+import { isEncryptedKey } from '../../node/platform/runtime/encrypted-key.ts'
+import { steadyPort } from '../../node/testing/p2p.ts'
+import * as networkClient from '../load/network-client.ts'
 import { editConfig } from './folders.ts'
 
 const iban = 'DE89370400440532013000'
@@ -72,6 +76,65 @@ it("writes the founder's terms into configs that need no editing, and protects e
   const tokens = ['v1', 'bank', 'auditor'].map(name => at(`net/${name}/metrics.token`))
   expect(tokens.map(file => fs.statSync(file).mode & 0o777)).toEqual([0o600, 0o600, 0o600])
   expect(new Set(tokens.map(file => fs.readFileSync(file, 'utf8'))).size).toBe(3)
+})
+
+it('has a member on a loopback host listen there alone', async () => {
+  const { mupib, json } = inFolder()
+  await mupib('testnet generate --hosts 127.0.0.1,localhost:4101,[::1],10.0.0.4 --fee 1% --no-encrypt --out @net')
+  expect([1, 2, 3, 4].map(n => json(`net/v${n}/config.json`).listen)).toEqual([
+    ['/ip4/127.0.0.1/tcp/4001'],
+    ['/ip4/127.0.0.1/tcp/4101'],
+    ['/ip6/::1/tcp/4001'],
+    ['/ip4/0.0.0.0/tcp/4001'],
+  ])
+  expect(json('net/bank/config.json').http).toEqual({ host: '127.0.0.1', port: 4081 })
+})
+
+it('sends whoever takes a deployment for a local network to `node status`', async () => {
+  const { at, mupib } = inFolder()
+  await mupib('testnet generate --hosts a --fee 1% --no-encrypt --out @net')
+  for (const command of ['status --dir @net', 'logs --dir @net/v1'])
+    expect((await mupib(`testnet ${command}`)).error.hint).toContain(`"mupib node status --dir ${at('net/v1')}"`)
+})
+
+it('asks and books nothing for a load unless the bank reaches a quorum or sees a new block', async () => {
+  const { at, mupib } = inFolder()
+  await mupib('testnet generate --hosts 127.0.0.1 --fee 1% --no-encrypt --out @net')
+  fs.writeFileSync(at('load.csv'), 'time,user,vendor,item,price\n2026-03-02T08:15:00Z,ann,shop,tea,2\n')
+  onTestFinished(() => vi.restoreAllMocks())
+  const open = networkClient.openNetworkClient
+  const runWith = (up, blocksPerCall) => {
+    let height = 7
+    const operator = async () => {
+      height += blocksPerCall
+      return { peers: [1, 2, 3, 4].map(n => ({ name: `v${n}`, connected: n <= up, height })) }
+    }
+    vi.spyOn(networkClient, 'openNetworkClient').mockImplementation(files => ({
+      ...open(files),
+      bank: operator,
+      auditor: operator,
+    }))
+    return mupib('testnet run @load.csv --dir @net --quiet')
+  }
+  const asked = refused('usage', 'that nobody has paid in')
+  expect(await runWith(1, 1)).toEqual(refused('unreachable', 'no quorum, so nothing was booked: 1 of 4'))
+  expect(await runWith(3, 0)).toEqual(asked)
+  expect(await runWith(2, 1)).toEqual(asked)
+  let now = performance.now()
+  vi.spyOn(performance, 'now').mockImplementation(() => (now += 20_000))
+  expect(await runWith(2, 0)).toEqual(refused('unreachable', 'no quorum, so nothing was booked: 2 of 4'))
+})
+
+it('says that a bank is starting if it holds its store and its port', async () => {
+  const { at, mupib } = inFolder()
+  await mupib('testnet generate --hosts 127.0.0.1 --fee 1% --no-encrypt --out @net')
+  editConfig(at('net/bank/config.json'), () => ({ http: { host: '127.0.0.1', port: steadyPort } }))
+  const home = openBankHome(at('net/bank'))
+  const store = await openPartyStore(home)
+  onTestFinished(() => store.close())
+  const status = () => mupib('bank status --dir @net/bank')
+  expect(await whileStarting(home, status)).toEqual(refused('store_locked', 'bank is starting'))
+  expect(await status()).toEqual(refused('store_locked', 'in use by another process'))
 })
 
 it("leaves a governor's key plain only if told to", async () => {

@@ -1,4 +1,5 @@
-// Networks over several machines: folders that run as they are, over IPv4 and IPv6, and keys that never leave their members.
+// Networks over several machines: folders that run as they are, over IPv4 and IPv6, keys that never leave their
+// members, and load from a further host.
 
 import { execFile, execFileSync, spawnSync } from 'node:child_process'
 import * as fs from 'node:fs'
@@ -8,7 +9,8 @@ import { promisify } from 'node:util'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { root as checkout } from '../../cli/built.js'
 import { readMember } from '../../cli/key/member-file.ts'
-import { version } from '../../node/common/runtime/version.ts'
+import { run } from '../../cli/testing/in-process.ts'
+import { version } from '../../node/platform/runtime/version.ts'
 import { newestRules } from '../../proto/charter/charter.ts'
 import { parseGenesis } from '../../proto/genesis.ts'
 import { programFile, runProgram } from '../shared/run-program.ts'
@@ -102,6 +104,18 @@ describe('generateNetwork', () => {
     expect(() => readMember(files[1]!)).toThrow(expect.objectContaining({ code: 'bad_signature' }))
   })
 
+  test('a replay says which files of a deployment it lacks, and starts no other network', async () => {
+    const { dir } = await generateNetwork(foundersOn('127.0.0.1'), path.join(home, 'net'))
+    fs.rmSync(path.join(dir, 'authority'), { recursive: true })
+    fs.rmSync(path.join(dir, 'bank/key.json'))
+    const errorIn = async folder => JSON.parse((await run('testnet', 'run', 'trace.csv', '--dir', folder)).errors).error
+    expect(await errorIn(dir)).toMatchObject({
+      code: 'not_found',
+      missing: ['authority/key.json', 'authority/genesis.json', 'authority/services.json', 'bank/key.json'],
+    })
+    expect((await errorIn(path.join(dir, 'v1'))).hint).toContain(`--dir ${dir}`)
+  })
+
   test.each(['authority', 'network.json', 'v1'])('refuses a member called %s', async name => {
     const founders = foundersOn('a,b').map(founder => (founder.name === 'v2' ? { ...founder, name } : founder))
     await expect(generateNetwork(founders, path.join(home, 'net'))).rejects.toMatchObject({ code: 'name_taken' })
@@ -125,34 +139,71 @@ describe('generateNetwork', () => {
   )
 })
 
-const hasNamespaces = process.platform === 'linux' && spawnSync('unshare', ['-n', 'ip', 'link']).status === 0
+const hasNamespaces = process.platform === 'linux' && spawnSync('unshare', ['-nm', 'ip', 'link']).status === 0
 
-/** In a network of its own, with the hosts' addresses on its loopback. */
+/** Each host is a network namespace on one bridge. The fifth has copies of some folders, and makes the load. */
 const script = `
-ip link set lo up; ip address add 10.77.0.1/32 dev lo; ip address add 10.77.0.2/32 dev lo
-ip address add fd77::3/128 dev lo nodad; ip address add fd77::4/128 dev lo nodad
+set -e; program=$1; mount -t tmpfs tmpfs /run; ip link add br0 up type bridge
+for n in 1 2 3 4 5; do
+  ip netns add h$n; ip link add to$n up master br0 type veth peer name eth0 netns h$n
+  printf '%s\\n' 'link set lo up' 'link set eth0 up' "address add 10.77.0.$n/24 dev eth0" "address add fd77::$n/64 dev eth0 nodad" | ip -n h$n -batch -
+done
 trap 'kill $(jobs -p); wait' EXIT
-start() { (cd "$1"; shift; exec "$0" "$@" >log 2>&1) & }
-for v in v1 v2 v3 v4; do start $v "$1" node start --config config.json; done
-openssl req -x509 -newkey ed25519 -nodes -subj /CN=host -addext subjectAltName=IP:fd77::3 -keyout bank/tls-key.pem -out bank/fullchain.pem
-cp bank/{tls-key,fullchain}.pem auditor
-export NODE_EXTRA_CA_CERTS=$PWD/bank/fullchain.pem
-start bank "$1" bank serve --dir .
-start auditor "$1" auditor serve --dir .
-for party in bank auditor; do until [ -e $party/run.json ]; do kill -0 $! || exit 1; sleep 0.1; done; done
-"$0" "$1" bank books --dir bank && curl -sS --cacert bank/fullchain.pem 'https://[fd77::3]:4082/status'
+start() { (host=$1; cd "net/$2"; shift 2; exec ip netns exec $host "$0" "$program" "$@" >log 2>&1) & }
+load() { name=$1; shift; ip netns exec h5 "$0" "$program" testnet run trace.csv "$@" >$name.out 2>$name.err || true; }
+mkdir copies; cp -R net/{authority,bank,auditor} copies
+start h3 v1 node start --config config.json; start h1 v2 node start --config config.json
+start h2 v3 node start --config config.json; start h4 v4 node start --config config.json
+openssl req -x509 -newkey ed25519 -nodes -subj /CN=host -addext subjectAltName=IP:fd77::3 -keyout net/bank/tls-key.pem -out net/bank/fullchain.pem
+cp net/bank/{tls-key,fullchain}.pem net/auditor
+export NODE_EXTRA_CA_CERTS=$PWD/net/bank/fullchain.pem
+start h3 bank bank serve --dir .
+start h3 auditor auditor serve --dir .
+for party in bank auditor; do until [ -e net/$party/run.json ]; do kill -0 $!; sleep 0.1; done; done
+load twin --dir twin --yes
+load unasked --dir copies --passphrase-file passphrase
+for name in first second; do load $name --dir copies --passphrase-file passphrase --yes; done
+ip netns exec h3 "$0" "$program" bank accounts --dir net/bank
+`
+
+const longName = 'a-user-with-a-name-of-32-letters'
+const trace = `time,user,vendor,item,price,behaviour
+2026-03-02T08:15:00Z,${longName},shop,tea,2,
+2026-03-02T08:16:00Z,eve,shop,tea,3,
+2026-03-02T08:17:00Z,eve,shop,tea,3,double-spend
 `
 
 // without root there is no namespace to run it in
 test.skipIf(!hasNamespaces)(
-  'folders run unchanged on the hosts that they name, over IPv4 and IPv6',
+  'folders run unchanged on the hosts that they name, over IPv4 and IPv6, and another host puts load on them',
   async () => {
-    const hosts = '[fd77::3]:4003,10.77.0.1:4001,10.77.0.2:4002,[fd77::4]:4004'
-    const { dir } = await generateNetwork(foundersOn(hosts), path.join(home, 'net'))
-    const options = { cwd: dir, timeout: failureLimitMs }
-    const args = ['-n', 'bash', '-c', script, process.execPath, programFile]
-    const { stdout } = await promisify(execFile)('unshare', args, options)
-    expect(stdout).toContain('"auditor"')
+    const founders = foundersOn('[fd77::3]:4003,10.77.0.1:4001,10.77.0.2:4002,[fd77::4]:4004')
+    const passphrase = 'what the operator would type'
+    const { network } = await generateNetwork(founders, path.join(home, 'net'), { passphrase })
+    // The twin has the same addresses and members' keys, so only its genesis tells it from the network that runs.
+    const keyOf = ({ name }) => Buffer.from(json('net', name, 'key.json').publicKey, 'hex')
+    const twins = founders.map(founder => ({ ...founder, publicKey: keyOf(founder) }))
+    await generateNetwork(twins, path.join(home, 'twin'))
+    for (const name of ['bank', 'auditor']) fs.cpSync(`${home}/net/${name}/key.json`, `${home}/twin/${name}/key.json`)
+    fs.writeFileSync(path.join(home, 'passphrase'), passphrase)
+    fs.writeFileSync(path.join(home, 'trace.csv'), trace)
+    const args = ['-nm', 'bash', '-c', script, process.execPath, programFile]
+    const { stdout } = await promisify(execFile)('unshare', args, { cwd: home, timeout: 3 * failureLimitMs })
+
+    expect(json('twin.err').error.code).toBe('wrong_network')
+    expect(json('unasked.err').error).toMatchObject({
+      code: 'usage',
+      message: expect.stringMatching(`${network}.*https://.fd77::3.:4081.* 2 user.* 1 vendor.* deposits of 16 `),
+    })
+    for (const name of ['first', 'second']) {
+      expect(fs.readFileSync(path.join(home, `${name}.err`), 'utf8')).not.toContain('"error"')
+      const summary = json(`${name}.out`)
+      expect(summary).toMatchObject({ network, purchases: 3, verdicts: { 11: 5 }, faults: [], books: { holds: true } })
+      expect(summary.books.checks.map(({ check }) => check).join()).toMatch(/bank has paid.*-shop has delivered/)
+      for (const figure of [summary.purchasesPerSecond, summary.latency.p99Ms]) expect(figure).toBeGreaterThan(0)
+    }
+    // Only the two runs that were agreed to have opened accounts: three each, and the auditor's.
+    expect(JSON.parse(stdout)).toHaveLength(7)
   },
-  2 * failureLimitMs,
+  4 * failureLimitMs,
 )

@@ -11,9 +11,9 @@ import {
 } from '../../cli/key/member-file.ts'
 import { writeMetricsToken } from '../../cli/key/metrics-token.ts'
 import { checkFree } from '../../cli/terminal/output-paths.ts'
-import { toMupibError } from '../../node/common/runtime/errors.ts'
-import { writeAtomic } from '../../node/common/runtime/files.ts'
-import { makeWhole } from '../../node/common/runtime/own-folders.ts'
+import { toMupibError } from '../../node/platform/runtime/errors.ts'
+import { writeAtomic } from '../../node/platform/runtime/files.ts'
+import { makeWhole } from '../../node/platform/runtime/own-folders.ts'
 import { certificateToPem } from '../../proto/certificates.ts'
 import { type Governance, newestRules } from '../../proto/charter/charter.ts'
 import { MupibError } from '../../proto/errors.ts'
@@ -134,12 +134,14 @@ const isLocal = ({ host }: Founder): boolean => ['localhost', '127.0.0.1', '::1'
 /** A bank or an auditor does not start before its operator has put these files into its folder. */
 const tls = { cert: 'fullchain.pem', key: 'tls-key.pem' } as const
 
-/** Where a member listens: on all addresses of the family that it is reached by, or of both. */
+/** Where a member listens: at a local host alone, and else on all addresses of its host's family, or of both. */
 function listeningOf(founder: Founder) {
   const { name, port } = founder.host
   const family = isIP(name)
   const any = [...(family === 6 ? [] : [`/ip4/0.0.0.0/tcp/${port}`]), ...(family === 4 ? [] : [`/ip6/::/tcp/${port}`])]
-  if (founder.role === 'validator') return { listen: any, http: { host: '127.0.0.1', port: port + pagesAbove } }
+  const own = family === 0 ? `/ip4/127.0.0.1/tcp/${port}` : `/ip${family}/${name}/tcp/${port}`
+  if (founder.role === 'validator')
+    return { listen: isLocal(founder) ? [own] : any, http: { host: '127.0.0.1', port: port + pagesAbove } }
   return { http: isLocal(founder) ? { host: name, port } : { host: family === 4 ? '0.0.0.0' : '::', port, tls } }
 }
 

@@ -1,7 +1,7 @@
 // Governors whose keys are made on this machine, each in a folder of its own.
 import * as fs from 'node:fs'
 import * as path from 'node:path'
-import { writeKey } from '../../cli/key/encrypted-key.ts'
+import { writeKey } from '../../node/platform/runtime/encrypted-key.ts'
 import type { Governance, NamedKey } from '../../proto/charter/charter.ts'
 import { randomSeed, signingKeyFromSeed } from '../../proto/crypto/keys.ts'
 import { MupibError } from '../../proto/errors.ts'

@@ -129,6 +129,15 @@ export async function readLogs(
   clearInterval(reading)
 }
 
+/**
+ * Returns what a starting process waits for, if its newest line of progress says so (`askingLedger` writes those). The
+ * general advice that follows such a line does not replace it.
+ */
+export function waitingInLog(lines: readonly string[]): string | undefined {
+  const last = lines.findLast(line => !fieldsOf(line) && !line.startsWith('still waiting'))
+  return last?.startsWith('waiting: ') || last?.startsWith('catching up') ? last : undefined
+}
+
 // Returns the last error in these log lines. A program that refuses to start logs {"error": {"code", "message",
 // "hint"}} last.
 export function errorInLog(

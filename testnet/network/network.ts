@@ -3,20 +3,25 @@
 
 import * as fs from 'node:fs'
 import * as path from 'node:path'
-import { openAuthorityHome } from '../../cli/authority/home.ts'
-import { registeredMembers } from '../../cli/authority/records.ts'
 import { quoted } from '../../cli/terminal/advice.ts'
 import { checkFree } from '../../cli/terminal/output-paths.ts'
-import { readCertificateFile } from '../../node/common/party/party-home.ts'
-import { checkedUrl, withPaths } from '../../node/common/postgres/setting.ts'
-import { readJson, removeIfEmpty } from '../../node/common/runtime/files.ts'
+import { openAuthorityHome } from '../../node/authority/home.ts'
+import { registeredMembers } from '../../node/authority/records.ts'
+import { readCertificateFile } from '../../node/party/party-home.ts'
+import { checkedUrl, withPaths } from '../../node/party/postgres-setting.ts'
+import { readJson, removeIfEmpty } from '../../node/platform/runtime/files.ts'
 import { MupibError } from '../../proto/errors.ts'
+import { counted } from '../../proto/formatting.ts'
 import { type Currency, parseCurrency } from '../../proto/money.ts'
 import { forAll } from '../shared/waiting.ts'
 import { openAccounts } from './accounts.ts'
 import { introduceValidators } from './address-books.ts'
+import { note } from './by-hand/journal.ts'
+import { linkFaults } from './by-hand/links.ts'
 import { endFaults, startLimitMs, stopNetwork } from './control.ts'
 import { createNetwork, leftByMaking, type NetworkOptions } from './create.ts'
+import { dealOut } from './fault-proxy/geography.ts'
+import type { LinkRule } from './fault-proxy/rules.ts'
 import { lockFolder, lockName, type Unlock, wasLocked } from './folder-lock.ts'
 import {
   type Actor,
@@ -30,7 +35,6 @@ import {
 import { releasePorts } from './port-blocks.ts'
 import { keepPorts, renewPorts } from './ports.ts'
 import { listProcesses, processesOf } from './process-table.ts'
-import { dealOut } from './relay/geography.ts'
 import { inScratch, reapAbandoned } from './scratch.ts'
 import { ownNetwork, type StartedProcess, startProcess } from './start-process.ts'
 import { killStrays } from './strays.ts'
@@ -52,6 +56,8 @@ export interface UpOptions extends Omit<NetworkOptions, 'validators' | 'banks' |
   readonly regions?: readonly string[]
   /** What each validator can send to all others together, such as `100Mbit`. */
   readonly bandwidth?: string
+  /** Links that are cut before the first validator starts. They need a fault proxy. */
+  readonly cuts?: readonly LinkRule[]
   /** True leaves the processes running when this one ends. Default false: they end with it, whatever ends it. */
   readonly detach?: boolean
   /** False starts the validators alone. Default true. */
@@ -87,8 +93,8 @@ export interface RunningNetwork {
 export type Progress = (line: string) => void
 
 const defaultValidators = 4
-/** The relay's ports and sockets grow with the square of the number of validators, so larger networks get no relay. */
-export const relayedValidatorsMax = 31
+/** The fault proxy's ports and sockets grow with the square of the number of validators, so larger networks get no fault proxy. */
+export const proxiedValidatorsMax = 31
 
 /** Names of so many parties of a kind, numbered from 1; the first bank and the first auditor have no number. */
 export const numbered = (word: string, count: number): string[] =>
@@ -100,19 +106,19 @@ export const numbered = (word: string, count: number): string[] =>
 const startedTogether = 6
 
 function networkOptions(options: UpOptions): NetworkOptions {
-  const { validators, banks, auditors, vendors, relay, clients, regions, bandwidth, ...same } = options
+  const { validators, banks, auditors, vendors, relay, clients, regions, bandwidth, cuts, ...same } = options
   const names = validatorNames(validators ?? defaultValidators)
-  const mayRelay = relay === true && names.length <= relayedValidatorsMax
+  const mayProxy = relay === true && names.length <= proxiedValidatorsMax
   const geography = regions || bandwidth ? { regions: dealOut(regions ?? [], names), bandwidth } : same.geography
-  if (geography && !mayRelay && names.length > 1)
+  if (geography && !mayProxy && names.length > 1)
     throw new MupibError('usage', 'regions and a bandwidth need a relay between the validators', {
-      hint: relay ? `use at most ${relayedValidatorsMax} validators` : 'leave --no-relay out',
+      hint: relay ? `use at most ${proxiedValidatorsMax} validators` : 'leave --no-relay out',
     })
   return {
     ...same,
     currency: same.currency ?? (same.iban === undefined ? undefined : parseCurrency('EUR')),
     validators: names,
-    relay: mayRelay && names.length > 1,
+    relay: mayProxy && names.length > 1,
     geography,
     banks: numbered('bank', banks ?? 1),
     auditors: numbered('auditor', auditors ?? 1),
@@ -150,7 +156,7 @@ const forConfigs = (url: string): string => withPaths(url, file => path.resolve(
 async function triedPostgres(url: string | undefined): Promise<string | undefined> {
   if (url === undefined) return undefined
   const setting = { url: forConfigs(checkedUrl(url, '--postgres')) }
-  const { Connection } = await import('../../node/common/postgres/connection.ts')
+  const { Connection } = await import('../../node/extensions/postgres/connection.ts')
   const connection = new Connection(setting)
   await connection.query('SELECT').finally(() => connection.close())
   return setting.url
@@ -160,8 +166,10 @@ async function openOrCreate(dir: string, options: UpOptions, progress: Progress)
   if (!networkExists(dir)) {
     const made = { ...networkOptions(options), postgres: await triedPostgres(options.postgres) }
     const banks = made.banks!.length > 1 ? `${made.banks!.length} banks` : 'a bank'
-    const clients = `${banks}, ${made.auditors!.length} auditor(s) and ${made.vendors!.length} vendor(s)`
-    progress(`making keys, certificates and genesis of ${made.validators.length} validators, ${clients} in ${dir}`)
+    const clients = `${banks}, ${counted(made.auditors!.length, 'auditor')} and ${counted(made.vendors!.length, 'vendor')}`
+    progress(
+      `making keys, certificates and genesis of ${counted(made.validators.length, 'validator')}, ${clients} in ${dir}`,
+    )
     return createNetwork(dir, made)
   }
   const network = openNetwork(dir)
@@ -178,7 +186,9 @@ async function openOrCreate(dir: string, options: UpOptions, progress: Progress)
   completeConfigs(network, options)
   for (const { name } of endFaults(network)) progress(`${name}: its clock was wrong, and is set right`)
   await renewPorts(network, options.basePort, progress)
-  progress(`starting the network of ${network.validators.length} validators again that was made in ${network.dir}`)
+  progress(
+    `starting the network of ${counted(network.validators.length, 'validator')} again that was made in ${network.dir}`,
+  )
   return openNetwork(dir)
 }
 
@@ -260,7 +270,7 @@ async function startAll(
   const start = async (actor: Actor): Promise<void> => {
     progress(`${actor.name}: started, waiting until it is ready`)
     try {
-      const started = await startProcess(actor, startLimitMs(all.length), either)
+      const started = await startProcess(actor, startLimitMs(all.length), either, { progress })
       onStarted(started)
       keepPorts(actor, started.run)
       progress(`${actor.name}: ready at ${started.run.multiaddrs[0] ?? started.run.http} (process ${started.run.pid})`)
@@ -417,6 +427,8 @@ async function startNetwork(
     await unlock()
   }
   try {
+    // A fault proxy that starts takes its rules from the journal.
+    if (options.cuts?.length) note(network.dir, 'links', linkFaults(network.names.validators, options.cuts))
     const relays = network.relay ? [network.relay] : []
     const validators = network.validators.filter(({ name }) => !options.newcomers?.includes(name))
     await startAll(network, [...relays, ...validators], progress, signal, onStarted)

@@ -8,9 +8,9 @@ import * as path from 'node:path'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { crashPayments } from '../load/crash/crash-payments.ts'
 import { closeAll } from '../load/customers.ts'
-import { openMarket, openUser } from '../load/market.ts'
+import { openNetworkClient, openUser } from '../load/network-client.ts'
 import { resultText } from '../load/replay/outcomes.ts'
-import { openReplay, replay } from '../load/replay/replay.ts'
+import { openReplay, replay } from '../load/replay/run-trace.ts'
 import { generatePaperTrace } from '../load/trace/paper.ts'
 import { forkTypeScript } from '../shared/worker-pool.ts'
 import { failureLimitMs } from '../testing/networks.ts'
@@ -56,9 +56,9 @@ test(
     const model = { frequency: 0.4, costs: [5, 3], doubleSpendRate: 0.08, per: 'token' } as const
     const purchases = generatePaperTrace({ ...model, seed: 11, users: 3, slots: 110, tokenValue: 1n })
     const simulated = simulateTrace(purchases, { terms, withholdingBp: 2_000, earlyBp: 10_000, tokenValue: 1n })
-    const market = openMarket(network.files)
-    const customers = await openReplay(purchases, market)
-    const outcomes = await replay(customers, market, { watchTrust: true }, new AbortController().signal)
+    const networkClient = openNetworkClient(network.files)
+    const customers = await openReplay(purchases, networkClient)
+    const outcomes = await replay(customers, networkClient, { watchTrust: true }, new AbortController().signal)
     await closeAll(customers)
     const real = (user: string): string[] =>
       outcomes
@@ -81,7 +81,7 @@ test(
 )
 
 test('a wallet that is there to be killed ends with its parent', { timeout: failureLimitMs }, async () => {
-  await openUser(openMarket(network.files), 'orphan', 1n)
+  await openUser(openNetworkClient(network.files), 'orphan', 1n)
   const args = [path.join(network.files.usersFolder, 'orphan'), '1', 'vendor-01']
   const child = forkTypeScript(new URL('../load/crash/shopper.ts', import.meta.url), args, {})
   onTestFinished(() => void child.kill('SIGKILL'))

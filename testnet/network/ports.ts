@@ -1,15 +1,15 @@
 // Ports of a local network: reserved, or from a given base port on, and checked before anything starts.
 import * as path from 'node:path'
-import { readJson, statOf } from '../../node/common/runtime/files.ts'
-import type { RunInfo } from '../../node/common/runtime/run-file.ts'
+import { readJson, statOf } from '../../node/platform/runtime/files.ts'
+import type { RunInfo } from '../../node/platform/runtime/run-file.ts'
 import { MupibError } from '../../proto/errors.ts'
-import { type Actor, editConfig, type NetworkFiles, peersFileBehindRelay, portsFileOf, writeJson } from './folders.ts'
+import type { LinkPorts } from './fault-proxy/proxy.ts'
+import { directionsOf } from './fault-proxy/rules.ts'
+import { type Actor, editConfig, type NetworkFiles, peersFileBehindProxy, portsFileOf, writeJson } from './folders.ts'
 import { holdPort } from './hold-port.ts'
 import { releasePorts, reserveAgain, reservePorts } from './port-blocks.ts'
-import type { LinkPorts } from './relay/relay.ts'
-import { directionsOf } from './relay/rules.ts'
 
-/** Ports of one process: for other nodes (validators only), for HTTP, and for links (the relay only). 0 lets the system choose. */
+/** Ports of one process: for other nodes (validators only), for HTTP, and for links (the fault proxy only). 0 lets the system choose. */
 export interface Ports {
   readonly node: number
   readonly http: number
@@ -18,12 +18,12 @@ export interface Ports {
 
 export type NetworkPorts = ReadonlyMap<string, Ports>
 
-/** The ports of a relay's links as it keeps them; none if it never ran. */
+/** The ports of a fault proxy's links as it keeps them; none if it never ran. */
 export const readLinkPorts = (file: string): LinkPorts =>
   statOf(file) === undefined ? {} : (readJson(file, 'bad_config') as LinkPorts)
 
 /**
- * Free ports of each process by name: two for each validator, then one for each of the others; the relay has one more
+ * Free ports of each process by name: two for each validator, then one for each of the others; the fault proxy has one more
  * for each direction. Throws `usage`, `port_taken` and `permission`.
  */
 export async function choosePorts(network: NetworkFiles, basePort: number | undefined): Promise<NetworkPorts> {
@@ -106,8 +106,8 @@ export function keepPorts(actor: Actor, run: RunInfo): void {
 
 function writePorts(network: NetworkFiles, ports: NetworkPorts): void {
   // Clear the old addresses, because a copy of this network, with the same keys, may be listening on them.
-  const behindRelay = network.relay ? network.validators.map(({ name }) => peersFileBehindRelay(name)) : []
-  for (const file of [network.peersFile, ...behindRelay]) writeJson(path.resolve(network.dir, file), {})
+  const behindProxy = network.relay ? network.validators.map(({ name }) => peersFileBehindProxy(name)) : []
+  for (const file of [network.peersFile, ...behindProxy]) writeJson(path.resolve(network.dir, file), {})
   const services = Object.entries(readJson(network.servicesFile, 'bad_config') as object)
   writeJson(network.servicesFile, Object.fromEntries(services.filter(([name]) => !ports.has(name))))
   for (const actor of network.actors) {
@@ -160,7 +160,7 @@ export async function morePorts({ dir, names, actors }: NetworkFiles, count: num
   return ports
 }
 
-/** Gives each link that has no port yet one in the relay's file. */
+/** Gives each link that has no port yet one in the fault proxy's file. */
 export async function addLinkPorts(network: NetworkFiles, relay: Actor): Promise<void> {
   const kept = readLinkPorts(portsFileOf(relay))
   const lacking = directionsOf(network.names.validators).filter(({ from, to }) => !kept[from]?.[to])

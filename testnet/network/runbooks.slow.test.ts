@@ -96,7 +96,7 @@ it('says what is wrong with a charter, and leaves the ledger in its epoch', asyn
   )
   await sign('future.json', 'governor-1')
   expect(await submit('future.json')).toEqual(refused('bad_charter', '1 of the 2'))
-  fs.writeFileSync(at('edited.json'), fs.readFileSync(at('future.json'), 'utf8').replace('"rules": 99', '"rules": 4'))
+  fs.writeFileSync(at('edited.json'), fs.readFileSync(at('future.json'), 'utf8').replace('"rules": 99', '"rules": 98'))
   expect(await sign('edited.json', 'governor-2')).toEqual(refused('bad_charter', 'governor-1 does not hold'))
 
   await mupib('key create auditor --role validator --host 127.0.0.1 --out @clash')

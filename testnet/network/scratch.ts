@@ -4,7 +4,7 @@ import { execFileSync } from 'node:child_process'
 import * as fs from 'node:fs'
 import * as os from 'node:os'
 import * as path from 'node:path'
-import { moveAndRemove } from '../../node/common/runtime/own-folders.ts'
+import { moveAndRemove } from '../../node/platform/runtime/own-folders.ts'
 import { killUnder } from './control.ts'
 import { lockFolder, type Unlock, wasLocked } from './folder-lock.ts'
 

@@ -3,16 +3,16 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import * as fs from 'node:fs'
 import type * as net from 'node:net'
-import { following } from '../../node/common/runtime/deadline.ts'
-import { toMupibError } from '../../node/common/runtime/errors.ts'
-import { type RunInfo, readRunFile } from '../../node/common/runtime/run-file.ts'
+import { following } from '../../node/platform/runtime/deadline.ts'
+import { toMupibError } from '../../node/platform/runtime/errors.ts'
+import { type RunInfo, readRunFile } from '../../node/platform/runtime/run-file.ts'
 import { type ErrorCode, MupibError } from '../../proto/errors.ts'
 import { programFile } from '../shared/run-program.ts'
 import { noteEnd } from './by-hand/journal.ts'
 import { clockArguments } from './clock/clock.ts'
 import type { Actor } from './folders.ts'
 import { heapFlags } from './heap-flags.ts'
-import { errorInLog, lastLogLines } from './logs.ts'
+import { errorInLog, lastLogLines, waitingInLog } from './logs.ts'
 import { signalProcess } from './process-table.ts'
 
 export interface StartedProcess {
@@ -35,6 +35,8 @@ export interface Launch {
   readonly options?: readonly string[]
   /** How many descriptors it may have open. */
   readonly descriptors?: number
+  /** Is told what the process waits for, whenever that changes. */
+  readonly progress?: (line: string) => void
 }
 
 const lifeline = new URL('lifeline.js', import.meta.url).href
@@ -46,6 +48,8 @@ const projectPreload =
   /(?<=^|\s)(-r|--require|--import|--(experimental-)?loader)(=|\s+)(?!"?(\/|[a-z]+:))("(\\.|[^"\\])*"|\S+)/g
 /** How often run.json is looked for, in milliseconds. */
 const lookEveryMs = 20
+/** How often the log is read for what the process waits for, in milliseconds. */
+const explainEveryMs = 500
 const ownedNetworks = new Set<string>()
 
 /** Makes the network's processes that this process starts from now on exit when it exits, however it exits. */
@@ -59,7 +63,8 @@ function startFailure(actor: Actor, reason: string, fallback: ErrorCode, lines: 
       ...(told.hint === undefined ? {} : { hint: told.hint }),
       log,
     })
-  const shown = log.length === 0 ? 'it wrote nothing' : `its last lines:\n  ${log.join('\n  ')}`
+  const lastLines = log.length === 0 ? 'it wrote nothing' : `its last lines:\n  ${log.join('\n  ')}`
+  const shown = (fallback === 'timeout' && waitingInLog(lines)) || lastLines
   return new MupibError(fallback, `${actor.name} did not start: ${reason}; ${shown}`, {
     hint: `its whole log is ${actor.logFile}`,
     log,
@@ -107,8 +112,15 @@ export async function startProcess(
   })
   fs.closeSync(log)
   const ended = whenEnded(child)
-  const failure = (reason: string, code: ErrorCode): MupibError =>
-    startFailure(actor, reason, code, lastLogLines(actor, 40, logStart))
+  const lines = (): string[] => lastLogLines(actor, 40, logStart)
+  const failure = (reason: string, code: ErrorCode): MupibError => startFailure(actor, reason, code, lines())
+  let told: string | undefined
+  const explain = (): void => {
+    const waiting = waitingInLog(lines())
+    if (waiting && waiting !== told) launch.progress?.(`${actor.name}: ${waiting}`)
+    told = waiting
+  }
+  const explaining = launch.progress && setInterval(explain, explainEveryMs)
   let timer: NodeJS.Timeout | undefined
   let looking: NodeJS.Timeout | undefined
   const stop = signal && following(signal)
@@ -141,6 +153,7 @@ export async function startProcess(
     clearTimeout(timer)
     stop?.abort()
     clearInterval(looking)
+    clearInterval(explaining)
   }
 }
 

@@ -1,15 +1,15 @@
 // What the processes of a network say of themselves, the dead and the paused ones included.
 import { readStatus } from '../../cli/node/status.ts'
-import { getJson } from '../../node/common/http/exchange.ts'
-import { type RunInfo, readRunFile } from '../../node/common/runtime/run-file.ts'
+import { getJson } from '../../node/platform/http/exchange.ts'
+import { type RunInfo, readRunFile } from '../../node/platform/runtime/run-file.ts'
 import { faultsTolerated, leaderOf } from '../../proto/chain.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { type ClockShift, clockShiftOf } from './clock/clock.ts'
+import type { Geography } from './fault-proxy/geography.ts'
+import type { LinkRule, LinkState } from './fault-proxy/rules.ts'
 import type { Actor, NetworkFiles } from './folders.ts'
-import { errorInLog, lastLogLines } from './logs.ts'
+import { errorInLog, lastLogLines, waitingInLog } from './logs.ts'
 import { listProcesses, type ProcessEntry, processesOf } from './process-table.ts'
-import type { Geography } from './relay/geography.ts'
-import type { LinkRule, LinkState } from './relay/rules.ts'
 
 /** Milliseconds that a process gets to answer for its status. */
 const answerLimitMs = 2_000
@@ -20,7 +20,7 @@ const answerLimitMs = 2_000
  */
 export interface ActorStatus {
   readonly name: string
-  /** `dead`: no such process; `reason` has its last error. `starting`: not ready yet. `paused`: stopped by a signal. `silent`: it runs but does not answer. */
+  /** `dead`: no such process; `reason` has its last error. `starting`: not ready yet; `reason` may say what it waits for. `paused`: stopped by a signal. `silent`: it runs but does not answer. */
   readonly state: string
   readonly pid?: number
   readonly http?: string
@@ -47,7 +47,7 @@ export interface NetworkStatus {
   readonly leader?: string
   /** The validators' regions and bandwidth, if the network was made with any. */
   readonly geography?: Geography
-  /** Links that are broken or slow, in each direction; absent if no relay tells of them. */
+  /** Links that are broken or slow, in each direction; absent if no fault proxy tells of them. */
   readonly links?: readonly LinkRule[]
 }
 
@@ -76,7 +76,7 @@ async function actorStatus(actor: Actor, processes: readonly ProcessEntry[]): Pr
     ...(clock ? { clock } : {}),
   }
   if (entry.paused) return { ...known, state: 'paused' }
-  if (run?.pid !== entry.pid) return { ...known, state: 'starting' }
+  if (run?.pid !== entry.pid) return { ...known, state: 'starting', reason: waitingInLog(lastLogLines(actor, 40)) }
   try {
     const { clock: _, ...told } = await readStatus(run.http, { limitMs: answerLimitMs })
     return { state: 'running', ...told, ...known }

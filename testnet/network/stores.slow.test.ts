@@ -2,7 +2,7 @@
 import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest'
-import { openLevelDatabase } from '../../node/common/storage/level-database.ts'
+import { openLevelDatabase } from '../../node/platform/storage/level-database.ts'
 import { bytesOfHex } from '../../proto/bytes.ts'
 import { genesisHash } from '../../proto/genesis.ts'
 import { type ProgramResult, programFile, runToEnd } from '../shared/run-program.ts'

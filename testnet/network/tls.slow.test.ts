@@ -6,9 +6,9 @@ import * as path from 'node:path'
 import * as tls from 'node:tls'
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest'
 import { mupib } from '../../cli/testing/programs.ts'
-import { readRunFile } from '../../node/common/runtime/run-file.ts'
+import { readRunFile } from '../../node/platform/runtime/run-file.ts'
 import { eventually } from '../../node/testing/waiting.ts'
-import { openMarket, openUser } from '../load/market.ts'
+import { openNetworkClient, openUser } from '../load/network-client.ts'
 import { failureLimitMs } from '../testing/networks.ts'
 import { pauseActor, restartActor, resumeActor } from './control.ts'
 import { editConfig } from './folders.ts'
@@ -54,7 +54,7 @@ beforeAll(async () => {
   certify('ca', 'private CA')
   certifyServer('first')
   network = await upNetwork(inScratch('net'), { validators: 1, vendors: ['kiosk'] }, () => {})
-  await openUser(openMarket(network.files), 'alice', 100n)
+  await openUser(openNetworkClient(network.files), 'alice', 100n)
   const { validators, bank, auditor, vendors, servicesFile } = network.files
   services = [...validators, bank, auditor, ...vendors]
   vi.stubEnv('NODE_EXTRA_CA_CERTS', inScratch('ca.pem'))

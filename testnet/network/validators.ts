@@ -2,9 +2,9 @@
 // interruption, and goes on where it stopped.
 import * as fs from 'node:fs'
 import * as path from 'node:path'
-import { removeFile, statOf, writeKeyFile } from '../../node/common/runtime/files.ts'
-import { readIdentity } from '../../node/common/runtime/network-files.ts'
-import { makeWhole } from '../../node/common/runtime/own-folders.ts'
+import { removeFile, statOf, writeKeyFile } from '../../node/platform/runtime/files.ts'
+import { readIdentity } from '../../node/platform/runtime/network-files.ts'
+import { makeWhole } from '../../node/platform/runtime/own-folders.ts'
 import { readValidatorConfig } from '../../node/validator/config.ts'
 import { quorumOf } from '../../proto/chain.ts'
 import type { Epoch } from '../../proto/charter/approval.ts'
@@ -17,13 +17,14 @@ import { noteEnd } from './by-hand/journal.ts'
 import { charterNetwork, epochsOfNetwork, type WantedEpoch } from './ceremony.ts'
 import { restartActor, stopActor } from './control.ts'
 import { actorConfig } from './create.ts'
+import { FaultProxyClient } from './fault-proxy/client.ts'
 import {
   type Actor,
   actorNamed,
   editConfig,
   type NetworkFiles,
   openNetwork,
-  peersFileBehindRelay,
+  peersFileBehindProxy,
   withValidators,
   writeJson,
   writeNetworkFile,
@@ -31,7 +32,6 @@ import {
 import type { Progress } from './network.ts'
 import { addLinkPorts, morePorts } from './ports.ts'
 import { processesOf } from './process-table.ts'
-import { RelayClient } from './relay/client.ts'
 import { networkStatus } from './status.ts'
 import { inTurn } from './vendors.ts'
 
@@ -91,22 +91,22 @@ async function withNewNode(network: NetworkFiles, name: string): Promise<Network
       actorConfig('validator', path.relative(folder, network.dir), listening, options, name),
     )
   })
-  // Write the relay's files first: once network.json lists the node, the network must be able to start.
+  // Write the fault proxy's files first: once network.json lists the node, the network must be able to start.
   if (grown.relay) {
-    writeJson(path.join(network.dir, peersFileBehindRelay(name)), {})
+    writeJson(path.join(network.dir, peersFileBehindProxy(name)), {})
     editConfig(grown.relay.configFile, () => ({ validators: grown.names.validators }))
   }
   writeNetworkFile(grown)
   return grown
 }
 
-/** Tells the relay and all address books which nodes there are. */
+/** Tells the fault proxy and all address books which nodes there are. */
 async function introduce(network: NetworkFiles): Promise<void> {
   if (network.relay) {
     const { validators } = network.names
     editConfig(network.relay.configFile, () => ({ validators }))
     await addLinkPorts(network, network.relay)
-    await RelayClient.byHand(network).join(validators)
+    await FaultProxyClient.byHand(network).join(validators)
   }
   introduceValidators(network)
 }

@@ -1,9 +1,9 @@
 // Vendors that join a local network after it was made: certified by its authority, with an account, a folder and a process of their own.
 import * as path from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
-import { issue } from '../../cli/authority/authority.ts'
-import { readJson, statOf } from '../../node/common/runtime/files.ts'
-import { makeWhole } from '../../node/common/runtime/own-folders.ts'
+import { issue } from '../../node/authority/authority.ts'
+import { readJson, statOf } from '../../node/platform/runtime/files.ts'
+import { makeWhole } from '../../node/platform/runtime/own-folders.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { openAccounts } from './accounts.ts'
 import { restartActor, stopActor } from './control.ts'
@@ -32,15 +32,22 @@ export async function makeVendor(
   { name, folder, configFile }: Actor,
   trustingVendors: readonly string[],
   own: object = {},
+  authority: Parameters<typeof issue>[0] = { dir: network.dir },
 ): Promise<void> {
-  await issue({ dir: network.dir }, name, { role: 'vendor', out: folder, days: certificateDays })
+  await issue(authority, name, { role: 'vendor', out: folder, days: certificateDays })
   const shared = path.relative(folder, network.dir)
   const [port] = await morePorts(network, 1)
   const listening = { http: { host: '127.0.0.1', port: port! } }
   const addresses = readJson(network.servicesFile, 'bad_config') as Record<string, string>
   // An auditor without an address has not joined yet.
   const auditors = network.names.auditors.filter(auditor => auditor in addresses)
-  const config = actorConfig('vendor', shared, listening, { auditors, trustingVendors }, name)
+  const config = actorConfig(
+    'vendor',
+    shared,
+    listening,
+    { banks: network.names.banks, auditors, trustingVendors },
+    name,
+  )
   writeJson(configFile, { ...(config as object), ...own })
 }
 

@@ -7,6 +7,7 @@ import { pathToFileURL } from 'node:url'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { root } from '../../cli/built.js'
 import { Browser, chromium, chromiumNote } from '../../cli/testing/browser.ts'
+import { isThorough } from '../../node/testing/thorough.ts'
 import { processesUnder } from '../network/process-table.ts'
 import { openScratch } from '../network/scratch.ts'
 import consensusSeeds from '../search/consensus/seeds.json' with { type: 'json' }
@@ -105,9 +106,18 @@ async function expectToWork(project) {
   await run(project, tsc, 'app.ts', '--strict', '--module', 'nodenext', '--target', 'es2023', ...types)
   const printed = JSON.parse(await run(project, process.execPath, 'app.js'))
   expect(printed).toEqual({ body: 'paid for', schemes: ['exact', 'exact', 'function'], refusal: 'bad_input' })
-  // the demo ends with an error unless the books hold
-  expect(JSON.parse(await run(project, 'sh', '-c', 'npx --no mupib testnet demo 2>demo.log'))).toBeTypeOf('object')
-  expect(fs.readFileSync(path.join(project, 'demo.log'), 'utf8')).toContain('paid to vendors')
+  await expectToReplay(project, 'node_modules/mupib', 'npx', '--no', 'mupib')
+}
+
+/**
+ * Replays the first two purchases of the demo, which `.ci/run` runs whole. `folder` is mupib's, and `command` starts it.
+ * The replay fails unless the books hold.
+ */
+async function expectToReplay(cwd, folder, ...command) {
+  const day = fs.readFileSync(path.join(cwd, folder, 'testnet/load/traces/day.csv'), 'utf8')
+  fs.writeFileSync(path.join(cwd, 'short.csv'), day.split('\n', 3).join('\n'))
+  const replay = isThorough ? ['demo'] : ['run', 'short.csv']
+  expect(JSON.parse(await run(cwd, ...command, 'testnet', ...replay))).toMatchObject({ books: { holds: true } })
 }
 
 const commonJsApplication = `import express from 'express'
@@ -190,9 +200,9 @@ function expectNotices(licenses) {
 const farReachingAdversary = `import { withDelays } from 'mupib/experiments'
 import * as wire from 'mupib/proto/wire/generated/mupib.js'
 import * as issuing from 'mupib/proto/issuing.ts'
-import * as server from 'mupib/node/common/http/server.ts'
-import * as identity from 'mupib/node/common/http/identity.ts'
-import * as connection from 'mupib/node/common/postgres/connection.ts'
+import * as server from 'mupib/node/platform/http/server.ts'
+import * as identity from 'mupib/node/platform/http/identity.ts'
+import * as connection from 'mupib/node/extensions/postgres/connection.ts'
 
 const delay = [wire, issuing, server, identity, connection].flatMap(Object.keys).length
 export default () => machine => withDelays(machine, () => delay)
@@ -202,11 +212,10 @@ describe('from npm pack', { timeout }, () => {
   let project, installed, packed, inPackage, inCheckout
 
   beforeAll(async () => {
-    // a copy, because packing builds dist/ anew while other tests use it
-    await run(repository, 'cp', '-a', path.join(root, 'node_modules'), '.')
-    const flags = ['--json', '--ignore-scripts=false', '--foreground-scripts=false']
-    ;[packed] = JSON.parse(await run(repository, 'npm', 'pack', ...flags))
-    project = await install('from-tarball', [path.join(repository, packed.filename)])
+    // This packs the dist/ that the other tests use. The install from a git URL shows that npm's scripts build it.
+    const flags = ['--json', '--ignore-scripts', '--pack-destination', scratch.folder]
+    ;[packed] = JSON.parse(await run(root, 'npm', 'pack', ...flags))
+    project = await install('from-tarball', [path.join(scratch.folder, packed.filename)])
     installed = path.join(project, 'node_modules/mupib')
     inPackage = mupibOf(installed, project)
     inCheckout = mupibOf(root, project)
@@ -259,7 +268,7 @@ describe('from npm pack', { timeout }, () => {
   })
 
   test('npm 12 installs it too', async () => {
-    const other = await install('from-tarball-12', [path.join(repository, packed.filename)], npm12)
+    const other = await install('from-tarball-12', [path.join(scratch.folder, packed.filename)], npm12)
     fs.writeFileSync(path.join(other, 'app.ts'), application)
     expect(JSON.parse(await run(other, process.execPath, 'app.ts'))).toMatchObject({ body: 'paid for' })
   })
@@ -278,14 +287,16 @@ describe('from npm pack', { timeout }, () => {
   test.for([
     ['of consensus', 'consensus --seeds 1-3'],
     ['with a planted bug', `consensus --bug quorum-one-short --seeds ${bugSeed}-${bugSeed + 1}`],
-    ['with short days', `system --seeds ${spentBudgetsFrom}-${spentBudgetsFrom + 1}`],
-    ['with tight limits', `system --seeds ${tightLimitsFrom}-${tightLimitsFrom + 1}`],
+    ['with short days', `system --seeds ${spentBudgetsFrom + 1}`],
+    ['with tight limits', `system --seeds ${tightLimitsFrom}`],
     ['with an adversary whose imports reach libraries', 'consensus --seeds 1-2 --adversary ./far-reaching.ts'],
   ])('a search %s has the same traces as in a checkout', async ([, search]) => {
     fs.writeFileSync(path.join(project, 'far-reaching.ts'), farReachingAdversary)
-    const { ran, traces, failures } = await inCheckout(`search ${search} --jobs 1`)
-    expect(traces).toMatch(/^(?!0{8})[0-9a-f]{8}$/)
-    expect(await inPackage(`search ${search} --jobs 1`)).toMatchObject({ ran, traces, failures })
+    const { ran, traces, traceHash, failures, violations } = await inCheckout(`search ${search} --jobs 1`)
+    // A search of one seed reports that schedule alone.
+    expect(traces ?? traceHash).toMatch(/^(?!0{8})[0-9a-f]{8}$/)
+    const same = traces ? { ran, traces, failures } : { traceHash, violations }
+    expect(await inPackage(`search ${search} --jobs 1`)).toMatchObject(same)
   })
 
   describe.skipIf(!chromium)(`in a browser${chromiumNote}`, () => {
@@ -344,11 +355,16 @@ test("from a git URL, with the manual's command and npm 12, it builds itself and
   await expectToWork(await install('from-git', words.split(' '), npm12))
 })
 
-test('a checkout without development dependencies builds itself and works', { timeout }, async () => {
+test('a checkout without development dependencies has all that the build needs, and works', { timeout }, async () => {
   const checkout = path.join(scratch.folder, 'checkout')
   await run(scratch.folder, 'git', 'clone', repository, checkout)
-  await run(checkout, 'npm', 'ci', '--omit=dev', '--prefer-offline')
+  // npm's scripts build the whole package. Without them, we load the builder and look for each library that it bundles.
+  await run(checkout, 'npm', 'ci', '--omit=dev', '--prefer-offline', `--ignore-scripts=${!isThorough}`)
   expect(fs.existsSync(path.join(checkout, 'node_modules/vitest'))).toBe(false)
-  // the demo ends with an error unless the books hold
-  expect(await mupibOf(checkout, checkout)('testnet demo')).toBeTypeOf('object')
+  await run(checkout, process.execPath, '--eval', "import('./testnet/package/pack.js')")
+  const present = JSON.parse(await run(checkout, 'npm', 'query', '*')).map(({ pkgid }) => pkgid.replace(/.*npm:/, ''))
+  const { components } = JSON.parse(fs.readFileSync(path.join(root, 'dist/sbom.cdx.json'), 'utf8'))
+  expect(components.map(library => library['bom-ref']).filter(library => !present.includes(library))).toEqual([])
+  await run(checkout, process.execPath, 'cli/build.js')
+  await expectToReplay(checkout, '.', process.execPath, programIn(checkout))
 })

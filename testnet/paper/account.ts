@@ -4,17 +4,16 @@
 
 import {
   createUserState,
-  type Effect,
   type OpenBlock,
   type PaymentFacts,
+  type QueueEffect,
   step,
   type UserEvent,
   type UserState,
 } from '../../node/auditor/authorization/rules.ts'
 import { type BlockRisk, blockRisk } from '../../node/auditor/settlement/risk.ts'
 import { zeroDigest } from '../../proto/crypto/hash.ts'
-import type { TrustTerms } from '../../proto/records.ts'
-import { applyBlock, initialTrust, type TrustState } from '../../proto/trust/trust.ts'
+import { applyBlock, type CurveTerms, initialTrust, type TrustState } from '../../proto/trust/trust.ts'
 import type { TokenVerdict, TransactionVerdict } from '../../proto/verdict.ts'
 import { spentAgainCount } from './double-spend.ts'
 
@@ -38,7 +37,7 @@ export interface DecidedBlock extends BlockRisk {
 
 /** How the auditor treats a user. */
 export interface AccountRules {
-  readonly terms: TrustTerms
+  readonly terms: CurveTerms
   /** ρ in basis points. */
   readonly withholdingBp: number
   /** Share of W in basis points at which a queue is checked early; 10,000 checks at W alone. */
@@ -118,7 +117,7 @@ export class Account {
     for (const effect of effects) this.#note(effect)
   }
 
-  #note(effect: Effect<AccountPurchase>): void {
+  #note(effect: QueueEffect<AccountPurchase>): void {
     if (effect.type === 'settle') {
       const { tokens, invalid } = effect.payment.payment
       this.#spent += tokens - invalid

@@ -3,14 +3,15 @@
 import { mkdirSync } from 'node:fs'
 import * as path from 'node:path'
 import { InvalidArgumentError, Option } from 'commander'
+import { type OwnCode, type OwnFile, ownFileOf } from '../../cli/own-code/load.ts'
+import { modelOption } from '../../cli/own-code/trust-function.ts'
 import { type Output, pairs, table } from '../../cli/terminal/output.ts'
 import { outputFolder, writeOutput } from '../../cli/terminal/output-paths.ts'
 import { type Command, wholeNumber } from '../../cli/terminal/program.ts'
 import { rounded } from '../../cli/terminal/statistics.ts'
-import { interruptible } from '../../node/common/runtime/interrupt.ts'
-import { toJson } from '../../proto/formatting.ts'
+import { interruptible } from '../../node/platform/runtime/interrupt.ts'
+import { counted, toJson } from '../../proto/formatting.ts'
 import { limits } from '../../proto/limits.ts'
-import { type TrustModel, trustModels } from '../../proto/records.ts'
 import { environment } from '../shared/environment.ts'
 import { countOutcomes, type FigureReport, figureCsv, figureNamed, runFigures } from './figure.ts'
 import { type FigureName, figures } from './figures.ts'
@@ -23,8 +24,15 @@ const runSeeds = 200
 const slotsMax = 1_000_000
 const seedsMax = 10_000
 
-interface RunOptions {
-  readonly model: TrustModel
+const cheatOption = (): Option =>
+  new Option('--cheat <file>', 'a cheat of your own for all users, as FILE or FILE,KEY=VALUE,…').argParser(ownFileOf)
+
+async function ownCodeOf({ model, cheat }: Partial<Setting>): Promise<OwnCode> {
+  const { codeOf } = await import('../../cli/own-code/bundle.ts')
+  return { ...(await codeOf('trust function', model)), ...(await codeOf('cheat', cheat)) }
+}
+
+interface RunOptions extends Pick<Setting, 'model' | 'cheat'> {
   readonly w0: number
   readonly frequency: number
   readonly cost: readonly number[]
@@ -41,6 +49,7 @@ interface RunOptions {
 
 const settingOf = (options: RunOptions): Setting => ({
   model: options.model,
+  ...(options.cheat && { cheat: options.cheat }),
   initialBlockSize: options.w0,
   frequency: options.frequency,
   costs: costsOf(options.cost, options.vendors),
@@ -61,14 +70,14 @@ const runText = (report: RunReport): string =>
     ['mean risk of a block', `${rounded(report.meanRisk, 3)}${interval(report.riskCi95)}`],
     ['risk of a run', rounded(report.totalRisk, 2)],
     ['paid for invalid tokens', rounded(report.grossLoss, 2)],
-    ['largest exposure', `${rounded(report.largestExposure, 1)} tokens delivered and not yet decided`],
+    ['largest exposure', `${counted(rounded(report.largestExposure, 1), 'token')} delivered and not yet decided`],
     ['token blocks', rounded(report.blocks, 1)],
     ['purchases', rounded(report.purchases, 1)],
     ['delivered at once', rounded(report.deliveredAtOnce, 1)],
     ['delivered after waiting', rounded(report.deliveredAfterWaiting, 1)],
     ['declined', `${rounded(report.rejected, 1)}, ${rounded(report.blocked, 1)} of them because W was 0`],
     ['that wait', `${rounded(100 * report.waitedShare, 2)} %`],
-    ['means over', `${report.seeds} seeds of ${report.slots} slots`],
+    ['means over', `${counted(report.seeds, 'seed')} of ${counted(report.slots, 'slot')}`],
   ])
 
 function addRun(simulate: Command): void {
@@ -76,9 +85,8 @@ function addRun(simulate: Command): void {
   simulate
     .command('run')
     .description('one setting over several seeds')
-    .addOption(
-      new Option('--model <name>', 'trust model').choices(Object.keys(trustModels)).default(defaultSetting.model),
-    )
+    .addOption(modelOption().default(defaultSetting.model))
+    .addOption(cheatOption())
     .option('--w0 <tokens>', 'block size to begin with', wholeNumber(1, limits.blockTokens), initialBlockSize)
     .option('--frequency <f>', 'probability that a user buys in a slot', upToOne, frequency)
     .option('--cost <tokens>', "tokens of a product, or a list with each vendor's", tokenCounts, [...costs])
@@ -98,9 +106,10 @@ function addRun(simulate: Command): void {
     .examples(
       'mupib simulate run --model pessimistic --w0 100 --frequency 0.4 --cost 5 --q 0.05',
       'mupib simulate run --model optimistic --q 0.2 --per transaction --vendors 2 --cost 10,20 --json',
+      'mupib simulate run --model ./logistic.ts --cheat ./watchful.ts,keeps=0.8',
     )
-    .does((output, options: RunOptions) => {
-      output.result(runReport(settingOf(options), options), runText)
+    .does(async (output, options: RunOptions) => {
+      output.result(runReport(settingOf(options), options, await ownCodeOf(options)), runText)
     })
 }
 
@@ -142,8 +151,9 @@ async function writeFigures(reports: readonly FigureReport[], dir: string): Prom
 
 async function figure(names: readonly FigureName[], options: FigureOptions, output: Output): Promise<void> {
   const { out, ...run } = options
+  const code = await ownCodeOf(options)
   const reports = await interruptible(signal =>
-    runFigures(names.map(figureNamed), { ...run, signal, onProgress: line => output.progress(line) }),
+    runFigures(names.map(figureNamed), { ...run, code, signal, onProgress: line => output.progress(line) }),
   )
   if (out !== undefined) {
     await writeFigures(reports, out)
@@ -161,6 +171,8 @@ async function figure(names: readonly FigureName[], options: FigureOptions, outp
 }
 
 interface FigureOptions {
+  readonly model?: OwnFile
+  readonly cheat?: OwnFile
   readonly seeds?: number
   readonly slots: number
   readonly out?: string
@@ -169,15 +181,22 @@ interface FigureOptions {
 function addFigure(simulate: Command): void {
   simulate
     .command('figure')
-    .argument('<which>', `${figureNames.join(', ')} or all (3 to 12)`, readFigures)
+    .argument('<which>', `${figureNames.join(', ')} or all (2 to 12)`, readFigures)
     .description("the paper's figures: data, pictures, and whether each of its statements holds")
     .option('--seeds <n>', 'seeds 1 to n (default: 20 to 200, by figure)', wholeNumber(1, seedsMax))
     .option('--slots <n>', 'slots of time', wholeNumber(1, slotsMax), slotsDefault)
+    .option(
+      '--model <file>',
+      "a trust function of your own, beside the three models or in place of a figure's only one",
+      ownFileOf,
+    )
+    .addOption(cheatOption())
     .option('--out <dir>', 'write CSV, JSON and SVG there', outputFolder)
     .examples(
       'mupib simulate figure 3',
       'mupib simulate figure all --seeds 40 --out ./figures',
       'mupib simulate figure early',
+      'mupib simulate figure 3 --model ./logistic.ts,middle=0.2',
     )
     .does((output, names: readonly FigureName[], options: FigureOptions) => figure(names, options, output))
 }

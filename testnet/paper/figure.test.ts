@@ -34,13 +34,30 @@ describe('runFigures', () => {
 
   test('every figure runs, names its series rightly in its statements, and is a small picture of its own', async () => {
     const reports = await runFigures([...figures, earlyFigure], { seeds: 2, slots: 12 })
-    expect(reports.map(({ figure }) => figure)).toEqual([3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 'early'])
+    expect(reports.map(({ figure }) => figure)).toEqual([2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 'early'])
     for (const report of reports) {
       const svg = drawChart(chartOf(report))
       expect(svg).toMatch(/^<svg xmlns="http:\/\/www\.w3\.org\/2000\/svg"/)
       expect(svg).not.toMatch(/NaN|undefined/)
       expect(svg.length).toBeLessThan(60_000)
-      expect(report.claims.length).toBeGreaterThan(2)
+      expect(svg).not.toMatch(/<text[^>]*>[^<]*(Figure|seeds)/)
+      expect(figureCsv(report).split('\n')[0]).toMatch(/^[a-z0-9_,]+$/)
+      if (report.figure !== 2) expect(report.claims.length).toBeGreaterThan(2)
+    }
+  })
+
+  test("figure 2 has the paper's equations 3 to 5", async () => {
+    const [report] = await runFigures([figureNamed(2)], { slots: 1 })
+    const delta = Math.log(101) / 100
+    const equations = {
+      neutral: (beta: number) => (101 - beta) / 102,
+      optimistic: (beta: number) => 1 - (101 / 102) * Math.exp(-delta * (100 - beta)),
+      pessimistic: (beta: number) => Math.exp(delta * (100 - beta)) / 102,
+    }
+    for (const [model, trustAt] of Object.entries(equations)) {
+      const { points } = report!.series.find(({ name }) => name === model)!
+      expect(points.at(-1)!.x).toBe(100)
+      for (const { x, mean } of points) expect(mean).toBeCloseTo(trustAt(x), 5)
     }
   })
 })

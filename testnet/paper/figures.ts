@@ -1,4 +1,4 @@
-// Figures 3 to 12 of the first paper, as settings and statements (section 7.2). Where the paper gives no value, this
+// Figures 2 to 12 of the first paper, as settings and statements (section 7.2). Where the paper gives no value, this
 // file chooses one: rates from 0.01 to 0.5, figure 10's ten costs, and the assumption under which figures 7 and 8 fall
 // as users are added.
 
@@ -6,8 +6,10 @@ import type { Measure } from './measures.ts'
 import type { Setting } from './setting.ts'
 import type { Statement } from './statements.ts'
 
-/** A setting's number that a figure varies. */
-export type Varied = 'doubleSpendRate' | 'initialBlockSize' | 'users' | 'withholdingBp' | 'earlyBp'
+/** What a figure varies: a setting's number, or γ in the figure of the trust functions, which simulates nothing. */
+export type Varied = 'doubleSpendRate' | 'initialBlockSize' | 'users' | 'withholdingBp' | 'earlyBp' | 'gamma'
+
+export type Plotted = Measure | 'trust'
 
 export interface FigureSeries {
   readonly name: string
@@ -25,7 +27,7 @@ export type FigureName = number | 'early'
 export interface Figure {
   readonly figure: FigureName
   readonly title: string
-  readonly measure: Measure
+  readonly measure: Plotted
   readonly vary: Varied
   readonly values: readonly number[]
   readonly base: Partial<Setting>
@@ -246,6 +248,17 @@ export const earlyFigure: Figure = {
 }
 
 export const figures: readonly Figure[] = [
+  {
+    figure: 2,
+    title: 'Trust against the invalid tokens',
+    measure: 'trust',
+    vary: 'gamma',
+    values: Array.from({ length: 21 }, (_, at) => 5 * at),
+    seeds: 0,
+    base: {},
+    series: models,
+    statements: [],
+  },
   {
     figure: 3,
     title: 'Mean tokens block size against q',

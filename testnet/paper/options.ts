@@ -1,6 +1,7 @@
 // Options of the purchase model on the command line.
 import { InvalidArgumentError, Option } from 'commander'
 import { MupibError } from '../../proto/errors.ts'
+import { counted } from '../../proto/formatting.ts'
 import { limits } from '../../proto/limits.ts'
 
 /** A probability. */
@@ -25,7 +26,9 @@ export function tokenCounts(text: string): number[] {
 /** One cost for each vendor: if there are more vendors than costs, the costs begin again. */
 export function costsOf(costs: readonly number[], vendors = costs.length): number[] {
   if (vendors < costs.length)
-    throw new MupibError('usage', `${costs.length} costs for ${vendors} vendors`, { hint: 'give at most one a vendor' })
+    throw new MupibError('usage', `${counted(costs.length, 'cost')} for ${counted(vendors, 'vendor')}`, {
+      hint: 'give at most one a vendor',
+    })
   return Array.from({ length: vendors }, (_, at) => costs[at % costs.length]!)
 }
 

@@ -27,7 +27,7 @@ export interface DrawnPurchase {
 }
 
 // Odd constants that keep the streams of neighbouring seeds and users apart; the generator scrambles the sum.
-const streamSeed = (seed: number, user: number): number =>
+export const streamSeed = (seed: number, user: number): number =>
   (Math.imul(seed, 0x9e3779b1) + Math.imul(user + 1, 0x85ebca77)) >>> 0
 
 /**

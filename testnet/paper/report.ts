@@ -1,4 +1,5 @@
 // The report of `simulate run`: means over seeds, with confidence intervals for the mean W and the mean risk.
+import type { OwnCode } from '../../cli/own-code/load.ts'
 import { runSetting } from './model.ts'
 import type { RunResult, Setting } from './setting.ts'
 import { intervalOf, meanOf } from './statistics.ts'
@@ -16,8 +17,12 @@ export interface RunReport extends RunResult {
 }
 
 /** Runs a setting with seeds 1 to `seeds`. */
-export function runReport(setting: Setting, { slots, seeds }: { slots: number; seeds: number }): RunReport {
-  const runs = Array.from({ length: seeds }, (_, at) => runSetting(setting, slots, at + 1))
+export function runReport(
+  setting: Setting,
+  { slots, seeds }: { slots: number; seeds: number },
+  code?: OwnCode,
+): RunReport {
+  const runs = Array.from({ length: seeds }, (_, at) => runSetting(setting, slots, at + 1, code))
   const valuesOf = (name: keyof RunResult): number[] => runs.map(run => run[name])
   const names = Object.keys(runs[0]!) as (keyof RunResult)[]
   const means = Object.fromEntries(names.map(name => [name, meanOf(valuesOf(name))])) as Record<keyof RunResult, number>

@@ -1,9 +1,12 @@
 // What a simulation is run with, and what it yields; defaults are the paper's Table 2.
+import type { OwnFile } from '../../cli/own-code/load.ts'
 import type { TrustModel } from '../../proto/records.ts'
 import type { PurchaseModel } from './purchases.ts'
 
 export interface Setting extends PurchaseModel {
-  readonly model: TrustModel
+  readonly model: TrustModel | OwnFile
+  /** Chooses how each user pays. Without it, users spend tokens again as drawn. */
+  readonly cheat?: OwnFile
   /** W0, in tokens. */
   readonly initialBlockSize: number
   readonly users: number

@@ -8,6 +8,7 @@ import { bankWithRealAccount } from '../../cli/bank/wires/testing/world.ts'
 import { run } from '../../cli/testing/in-process.ts'
 import { Bank } from '../../node/bank/bank.ts'
 import { openBankHome } from '../../node/bank/home.ts'
+import { bankExtensions } from '../../node/extensions/bank.ts'
 import { PostgresServer, postgresPrograms } from './server.ts'
 
 function dump({ url }) {
@@ -55,7 +56,7 @@ it.skipIf(!postgresPrograms()).each([
   const putBack = backUp()
   await run('bank', 'freeze', 'alice', '--reason', 'case 17', '--dir', world.net.dir, '--quiet')
   putBack()
-  const open = recover => Bank.open({ home: openBankHome(world.file('bank')), recover })
+  const open = recover => Bank.open({ extensions: bankExtensions, home: openBankHome(world.file('bank')), recover })
   await expect(open(false)).rejects.toMatchObject({ code: 'store_behind' })
   await (await open(true)).close()
   expect(await world.cli('accounts', 'alice')).toMatchObject([{ frozen: true, acts: [{ reason: 'case 17' }] }])

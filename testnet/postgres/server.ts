@@ -5,7 +5,7 @@ import * as fs from 'node:fs'
 import * as os from 'node:os'
 import * as path from 'node:path'
 import { promisify } from 'node:util'
-import { abandon } from '../../node/common/runtime/shut-down.ts'
+import { abandon } from '../../node/platform/runtime/shut-down.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { releasePorts, reservePorts } from '../network/port-blocks.ts'
 

@@ -1,8 +1,8 @@
 // Standbys in a local network whose banks and auditors keep their stores in PostgreSQL.
 import * as fs from 'node:fs'
 import * as path from 'node:path'
-import { getText } from '../../node/common/http/exchange.ts'
-import { readJson } from '../../node/common/runtime/files.ts'
+import { getText } from '../../node/platform/http/exchange.ts'
+import { readJson } from '../../node/platform/runtime/files.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { type Actor, editConfig, type NetworkFiles, writeJson } from '../network/folders.ts'
 import { reservePorts } from '../network/port-blocks.ts'

@@ -3,12 +3,13 @@ import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { mupib } from '../../cli/testing/programs.ts'
-import { getJson, getText } from '../../node/common/http/exchange.ts'
-import { networkLimits } from '../../node/common/p2p/limits.ts'
-import { Connection } from '../../node/common/postgres/connection.ts'
+import { Connection } from '../../node/extensions/postgres/connection.ts'
+import { getJson, getText } from '../../node/platform/http/exchange.ts'
+import { networkLimits } from '../../node/platform/p2p/limits.ts'
+import { isThorough } from '../../node/testing/thorough.ts'
 import { eventually } from '../../node/testing/waiting.ts'
 import { shopDuring } from '../load/crash/crash-payments.ts'
-import { openMarket } from '../load/market.ts'
+import { openNetworkClient } from '../load/network-client.ts'
 import { killActor, killUnder, pauseActor, restartActor, resumeActor, stopActor } from '../network/control.ts'
 import { editConfig } from '../network/folders.ts'
 import { upNetwork } from '../network/network.ts'
@@ -63,7 +64,7 @@ describe.skipIf(!postgresPrograms())('bank and auditor on PostgreSQL', () => {
 
   /** Waits until the auditor has taken another payment, which needs wallet and till to have found it. */
   async function purchasesGoOn() {
-    const taken = async () => (await openMarket(network.files).auditor('GET', '/status')).payments
+    const taken = async () => (await openNetworkClient(network.files).auditor('GET', '/status')).payments
     const before = await soon(taken)
     await soon(async () => expect(await taken()).toBeGreaterThan(before))
   }
@@ -108,7 +109,10 @@ describe.skipIf(!postgresPrograms())('bank and auditor on PostgreSQL', () => {
     await server.start()
   }
 
-  test('30 takeovers and 5 crashes of PostgreSQL lose nothing, and the books hold', { timeout: 900_000 }, async () => {
+  // In six takeovers, bank and auditor each suffer all three faults, and PostgreSQL crashes once.
+  const takeovers = isThorough ? 30 : 6
+
+  test('takeovers and crashes of PostgreSQL lose nothing, and the books hold', { timeout: 900_000 }, async () => {
     const random = new SeededRandom(1)
     const result = await shopDuring(
       network.files,
@@ -116,7 +120,7 @@ describe.skipIf(!postgresPrograms())('bank and auditor on PostgreSQL', () => {
       ignore,
       new AbortController().signal,
       async () => {
-        for (let takeover = 0; takeover < 30; takeover++) {
+        for (let takeover = 0; takeover < takeovers; takeover++) {
           const machines = await ready(pairs[takeover % 2])
           await pause(random.between(0, 200))
           await faults[takeover % 3](...machines)
@@ -133,7 +137,7 @@ describe.skipIf(!postgresPrograms())('bank and auditor on PostgreSQL', () => {
       },
     )
     expect(result.faults).toEqual([])
-    expect(result.purchases).toBeGreaterThan(30)
+    expect(result.purchases).toBeGreaterThan(takeovers)
     for (const { logFile } of pairs.flat()) expect(fs.readFileSync(logFile, 'utf8')).not.toContain(server.password)
   })
 

@@ -1,7 +1,7 @@
 // `npm run release:network -- COMMIT-OR-CHECKOUT`: has a release make a network, and stores it in networks/.
 import * as fs from 'node:fs'
 import * as path from 'node:path'
-import { errorText, exitCodeOf } from '../../node/common/runtime/errors.ts'
+import { errorText, exitCodeOf } from '../../node/platform/runtime/errors.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { inScratch } from '../network/scratch.ts'
 import { PostgresServer } from '../postgres/server.ts'

@@ -3,7 +3,7 @@ import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { root } from '../../cli/built.js'
-import { readCertificateFile } from '../../node/common/party/party-home.ts'
+import { readCertificateFile } from '../../node/party/party-home.ts'
 import { eventually } from '../../node/testing/waiting.ts'
 import { startStoredNetwork } from './stored-network.ts'
 

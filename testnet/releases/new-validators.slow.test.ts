@@ -90,10 +90,14 @@ it('runs on new validators and the newest rules, with the genesis file that it h
 it('verifies old files and new proofs against that genesis file', async () => {
   for (const { command } of stored.stock.answers.filter(answer => answer.command.startsWith('verify')))
     expect(await run(command), command).toMatchObject({ holds: true })
-  const [newest] = (await run<{ tokens: { serial: string }[] }[]>('auditor blocks')).slice(-1)
-  for (const serial of [serialOfAlice(stored.stock, 0), newest!.tokens[0]!.serial]) {
+  const blocks = await run<{ height: number; tokens: { serial: string }[] }[]>('auditor blocks')
+  const newest = blocks.toSorted((a, b) => a.height - b.height).at(-1)
+  for (const [serial, format] of [
+    [serialOfAlice(stored.stock, 0), 'mupib-proof/2'],
+    [newest!.tokens[0]!.serial, 'mupib-proof/3'],
+  ]) {
     const proof = await run(`token proof ${serial}`)
-    expect(proof.format).toBe('mupib-proof/2')
+    expect(proof.format).toBe(format)
     fs.writeFileSync(path.join(stored.mupib.folder, 'proof.json'), JSON.stringify(proof))
     expect(await run('verify proof.json --genesis .mupib/genesis.json')).toMatchObject({ holds: true })
   }

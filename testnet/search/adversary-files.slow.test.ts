@@ -32,6 +32,15 @@ test('a file acts as the adversary that it exports, under both kinds of import',
   expect(await hashOf(searchWith('honest.ts', 'export default () => machine => machine'))).not.toBe(shipped)
 })
 
+test('a variant runs on all validators, which are judged as honest', async () => {
+  const variant = path.join(import.meta.dirname, '../experiments/library/finalize-anyway.ts')
+  const found = await run('search', 'consensus', '--quiet', '--variant', variant, '--seeds', '8')
+  expect(JSON.parse(found.output)).toMatchObject({
+    violations: [{ invariant: 'I7' }],
+    repeat: expect.stringContaining(variant),
+  })
+})
+
 test('the variables of a file begin anew with each schedule', async () => {
   const source = `import { withDelays } from 'mupib/experiments'
     let sent = 0

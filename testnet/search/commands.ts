@@ -1,25 +1,22 @@
 // The command `search`: random schedules on all cores, until one breaks a rule.
 
-import { availableParallelism } from 'node:os'
 import { InvalidArgumentError, Option } from 'commander'
 import { timeIn } from '../../cli/terminal/durations.ts'
-import { outputFile } from '../../cli/terminal/output-paths.ts'
+import { outputFile, outputFolder } from '../../cli/terminal/output-paths.ts'
 import { type Command, wholeNumber } from '../../cli/terminal/program.ts'
 import { adversaryNames, isAdversaryName } from '../../consensus/adversaries/index.ts'
-import type { SearchOptions, SeedRange } from './options.ts'
+import { statOf } from '../../node/platform/runtime/files.ts'
+import { addBatchOptions, parseSeeds } from '../experiments/batch-options.ts'
+import type { SearchOptions } from './options.ts'
 import { checkOptions } from './options.ts'
 import type { Search } from './seeds.ts'
-
-function parseSeeds(text: string): SeedRange {
-  const [from, to = from] = /^\d{1,15}(-\d{1,15})?$/.test(text) ? text.split('-').map(Number) : []
-  if (from === undefined || to! < from) throw new InvalidArgumentError('A seed such as 17, or a range such as 1-1000.')
-  return { from, to: to! }
-}
 
 function parseAdversary(text: string): string {
   if (isAdversaryName(text) || /[./]/.test(text)) return text
   throw new InvalidArgumentError(`A file such as ./mine.ts, or one of ${adversaryNames.join(', ')}.`)
 }
+
+const shrunkFile = 'search-failure.json'
 
 /** Adds `search consensus` and `search system`. */
 export function addSearchCommands(program: Command): void {
@@ -36,6 +33,7 @@ export function addSearchCommands(program: Command): void {
         .choices(adversaryNames)
         .argParser(parseAdversary),
     )
+    .option('--variant <file>', 'a variant of the rules, which all validators run')
     .option(
       '--byzantine <n>',
       'how many are adversaries, also more than are tolerated, but not all',
@@ -43,8 +41,10 @@ export function addSearchCommands(program: Command): void {
     )
     .option('--twins [n]', 'some validators run twice; with a number, so many of four, at most 3', wholeNumber(1, 4))
     .option('--changes', 'every schedule changes the validators, and has faults at the end of an epoch')
-    .option('--shrink', 'make the first failing schedule smaller, and store it')
-    .option('--out <file>', 'with --shrink: where to store it', outputFile, 'search-failure.json')
+    .option(
+      '--shrink',
+      `make the first failing schedule smaller, and store it in the file --out (default: ${shrunkFile})`,
+    )
     .option('--scenario <file>', 'run a stored schedule again')
     .examples(
       'mupib search consensus --seeds 17 --trace',
@@ -70,13 +70,15 @@ export function addSearchCommands(program: Command): void {
       'mupib search system --seeds 1-200',
       'mupib search system --seeds 17 --trace | grep auditor',
       'mupib search system --seeds 17 --timings 20',
+      'mupib search system --seeds 1-200 --shard 1/2 --out ./one',
+      'mupib search system --seeds 1-200 --merge ./one ./two',
       'mupib search system --bugs duplicate-accepted',
       'mupib search system --list seeds',
     )
 }
 
 function addSearch(search: Command, of: Search['of'], description: string): Command {
-  return search
+  const command = search
     .command(of)
     .description(description)
     .option(
@@ -85,7 +87,6 @@ function addSearch(search: Command, of: Search['of'], description: string): Comm
       parseSeeds,
     )
     .option('--minutes <n>', 'begin no schedule after that', timeIn('m', 1, 525_600))
-    .option('--keep-going', 'go on after a failure, and list all of them')
     .option('--trace', 'of a single schedule: print what happens, line by line')
     .option('--bug <name>', 'plant a bug; the search succeeds if it is found')
     .option('--bugs [names...]', 'plant each known bug, or those named, and say which seed finds it')
@@ -95,16 +96,20 @@ function addSearch(search: Command, of: Search['of'], description: string): Comm
         'seeds',
       ]),
     )
-    .option('--jobs <n>', 'processes', wholeNumber(1, 256), availableParallelism())
-    .hook('preAction', command => checkOptions(command.opts(), name => command.getOptionValueSource(name) === 'cli'))
+    .option(
+      '--out <path>',
+      'the folder for finished runs (default: under ./experiments-out, until the search ends)',
+      given => (statOf(given)?.isFile() ? outputFile(given) : given),
+    )
+  return addBatchOptions(command)
+    .hook('preAction', () => checkOptions(command.opts(), name => command.getOptionValueSource(name) === 'cli'))
     .does(async (output, options: SearchOptions) => {
       if (options.list) {
         const { listBugs, listSeeds } = await import('./list.ts')
         return options.list === 'bugs' ? listBugs(of, output) : listSeeds(of, output)
       }
-      // commander does not parse the default of --out
-      if (options.shrink) outputFile(options.out!)
+      const out = options.shrink ? outputFile(options.out ?? shrunkFile) : options.out && outputFolder(options.out)
       const { runSearch } = await import('./run.ts')
-      process.exitCode = await runSearch(of, options, output)
+      process.exitCode = await runSearch(of, { ...options, out }, output)
     })
 }

@@ -3,9 +3,9 @@ import { expect, test } from 'vitest'
 import { runProgram } from '../shared/run-program.ts'
 import { consensusBugs } from './consensus/bugs.ts'
 import { drawScenario } from './consensus/scenario.ts'
-import { drawExperiment } from './draw-experiment.ts'
+import { seedLists } from './list.ts'
 import { knownSeeds } from './planted-bugs.ts'
-import { themes } from './themes.ts'
+import { drawExperiment } from './profiles/table.ts'
 
 async function listed(of: string, what: string, ...more: string[]) {
   const { exitCode, output, errors } = await runProgram(['search', of, '--list', what, ...more])
@@ -41,9 +41,10 @@ test.for([
   ['wallet fails', /"failWallets"/],
   ["a thief has the bank's key", /"stealKey"/],
   ['validators change', /"changeValidators"/],
+  ['a ring, a line', /"topology"/],
   ['a thief answers', /"lies":\["/],
 ] as const)('the range that says "%s" draws it, and the first range does not', ([words, pattern]) => {
-  const { from } = themes.system.ranges.find(({ draws }) => draws.includes(words))!
+  const { from } = seedLists.system.ranges.find(({ draws }) => draws.includes(words))!
   expect([mostMatch(from, 1, pattern), mostMatch(0, 1, pattern)]).toEqual([true, false])
 })
 
@@ -54,7 +55,7 @@ test.for([
   ['wallets are interrupted', /"restartWallets"/],
   ['a thief uses the key', /"stealKey"/],
 ] as const)('the endings that say "%s" draw it', ([words, pattern]) => {
-  const { endings } = themes.system.events.find(({ draws }) => draws.includes(words))!
+  const { endings } = seedLists.system.events.find(({ draws }) => draws.includes(words))!
   for (const ending of endings) expect(mostMatch(Number(ending), 100, pattern), ending).toBe(true)
 })
 
@@ -64,6 +65,6 @@ test("the search draws both the first paper's auditor and one that declines spen
 })
 
 test.for(['plain', 'sieved', 'long', 'sparse'] as const)('%s schedules of consensus begin where it says', kind => {
-  const { from } = themes.consensus.ranges.find(({ draws }) => draws.startsWith(kind))!
+  const { from } = seedLists.consensus.ranges.find(({ draws }) => draws.startsWith(kind))!
   expect(drawScenario(from)).toEqual(drawScenario(from, { kind }))
 })

@@ -1,25 +1,18 @@
 // Which options of a search go together. If one were silently ignored, a pass would suggest more than was tried.
 import { faultsTolerated } from '../../proto/chain.ts'
 import { MupibError } from '../../proto/errors.ts'
+import type { BatchOptions, SeedRange } from '../experiments/batch-options.ts'
 import type { Search } from './seeds.ts'
 
-export interface SeedRange {
-  readonly from: number
-  readonly to: number
-}
-
-export interface SearchOptions extends Omit<Search, 'of'> {
+export interface SearchOptions extends Omit<Search, 'of'>, BatchOptions {
   readonly seeds?: SeedRange
   readonly timings?: number
   readonly minutes?: number
-  readonly keepGoing?: boolean
   readonly trace?: boolean
   /** True for all. */
   readonly bugs?: true | readonly string[]
   readonly tries?: number
-  readonly jobs: number
   readonly shrink?: boolean
-  readonly out?: string
   readonly scenario?: string
   readonly list?: 'bugs' | 'seeds'
 }
@@ -29,23 +22,35 @@ type Name = keyof SearchOptions
 /** What shapes the schedule that a seed draws. */
 const wishes: readonly Name[] = ['validators', 'adversary', 'byzantine', 'changes']
 
+/** What only a search that stores its runs has a use for. */
+const storing: readonly Name[] = ['out', 'shard', 'merge']
+
 /** Modes of a search, each with the options that it has no use for. */
 const modes: readonly (readonly [Name, readonly Name[]])[] = [
   [
     'list',
-    [...wishes, 'twins', 'seeds', 'minutes', 'keepGoing', 'trace', 'bug', 'bugs', 'shrink', 'scenario', 'timings'],
+    [
+      ...wishes,
+      'variant',
+      'twins',
+      'seeds',
+      'minutes',
+      'keepGoing',
+      'trace',
+      'bug',
+      'bugs',
+      'shrink',
+      'scenario',
+      'timings',
+      ...storing,
+    ],
   ],
-  ['scenario', [...wishes, 'twins', 'seeds', 'minutes', 'keepGoing', 'bug', 'bugs', 'shrink']],
-  ['bugs', ['bug', 'keepGoing', 'shrink', 'trace', 'timings']],
+  ['scenario', [...wishes, 'variant', 'twins', 'seeds', 'minutes', 'keepGoing', 'bug', 'bugs', 'shrink', ...storing]],
+  ['bugs', ['bug', 'keepGoing', 'shrink', 'trace', 'timings', ...storing]],
   ['twins', wishes],
-  ['shrink', ['trace']],
+  ['shrink', ['trace', 'shard']],
+  ['merge', ['minutes']],
   ['timings', ['trace']],
-]
-
-/** Options that have a use in one mode only. */
-const needs: readonly (readonly [Name, Name])[] = [
-  ['out', 'shrink'],
-  ['tries', 'bugs'],
 ]
 
 /** The smallest network that a seed draws, and the one that a number of twins refers to. */
@@ -58,8 +63,9 @@ function refuse(message: string, hint: string): never {
 }
 
 /** Returns whether the options name one run, and not a search through many. */
-export const isSingle = ({ scenario, seeds, timings = 1, shrink }: SearchOptions): boolean =>
-  scenario !== undefined || (seeds !== undefined && seeds.from === seeds.to && timings === 1 && !shrink)
+export const isSingle = ({ scenario, seeds, timings = 1, shrink, out, shard, merge }: SearchOptions): boolean =>
+  scenario !== undefined ||
+  (seeds !== undefined && seeds.from === seeds.to && timings === 1 && !(shrink || out || shard || merge))
 
 /** Throws `usage` unless the options go together. `isGiven` tells an option of the command line from a default. */
 export function checkOptions(options: SearchOptions, isGiven: (name: Name) => boolean): void {
@@ -67,9 +73,7 @@ export function checkOptions(options: SearchOptions, isGiven: (name: Name) => bo
     const name = isGiven(mode) && useless.find(isGiven)
     if (name) refuse(`${flagOf(name)} does not apply with ${flagOf(mode)}`, 'leave one of them out')
   }
-  for (const [name, mode] of needs)
-    if (isGiven(name) && !isGiven(mode))
-      refuse(`${flagOf(name)} applies only with ${flagOf(mode)}`, `add ${flagOf(mode)}, or leave it out`)
+  if (isGiven('tries') && !isGiven('bugs')) refuse('--tries applies only with --bugs', 'add --bugs, or leave it out')
   if (options.trace && !isSingle(options))
     refuse('--trace applies only to a single schedule', 'name one seed, such as --seeds 17')
   checkAdversaries(options)

@@ -6,7 +6,6 @@
 import { auditorBugs } from './bugs/auditor.ts'
 import { bankBugs } from './bugs/bank.ts'
 import type { PlantedBug } from './bugs/change.ts'
-import { commonBugs } from './bugs/common.ts'
 import { ledgerBugs } from './bugs/ledger.ts'
 import { writtenSeeds } from './bugs/schedules.ts'
 import seeds from './bugs/seeds.json' with { type: 'json' }
@@ -21,7 +20,6 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...bankBugs,
   ...tillBugs,
   ...walletBugs,
-  ...commonBugs,
 ]
 
 /** By name, a seed that has found the bug. `mupib search system --bugs NAME --seeds 1-200` finds a new one for seeds.json. */

@@ -1,14 +1,20 @@
 // Runs simulated schedules one after the other, of consensus alone or of the whole system. `mupib search` does this on
 // every core.
 import * as fs from 'node:fs'
+import { bundle } from '../../cli/own-code/bundle.ts'
+import { blaming, madeBy } from '../../cli/own-code/load.ts'
+import { isAdversaryName } from '../../consensus/adversaries/index.ts'
+import type { Wrap } from '../../consensus/adversaries/wrap.ts'
 import { Random } from '../../consensus/random.ts'
-import { readJson } from '../../node/common/runtime/files.ts'
+import { readJson } from '../../node/platform/runtime/files.ts'
 import { MupibError } from '../../proto/errors.ts'
+import { counted } from '../../proto/formatting.ts'
 import { misbehaviourOf } from '../experiments/file/misbehaviour.ts'
+import { topologyText } from '../network/fault-proxy/topology.ts'
 import { buildSimulated, loadSimulated } from '../simulated/build.ts'
-import { ownAdversaries } from './adversary-files.ts'
 import { patchesOf, plant } from './bugs/change.ts'
 import { consensusBugs } from './consensus/bugs.ts'
+import type { OwnAdversaries } from './consensus/own-adversaries.ts'
 import type { Scenario } from './consensus/scenario.ts'
 import type { Failure } from './consensus/shrink.ts'
 import { plantedBugNamed } from './planted-bugs.ts'
@@ -21,6 +27,8 @@ export interface Search {
   readonly validators?: readonly number[] | undefined
   /** The name of an adversary that ships, or a file. */
   readonly adversary?: string | undefined
+  /** The file of a variant of the rules. */
+  readonly variant?: string | undefined
   readonly byzantine?: number | undefined
   /** Some validators run twice. A number says how many of four. */
   readonly twins?: boolean | number | undefined
@@ -78,34 +86,68 @@ async function loadConsensus(bug: string | undefined): Promise<typeof import('./
   return loadSimulated(consensusEntry, patchesFor(bug))
 }
 
-/** Builds what the search runs, so that its processes need not each do so. Throws `bad_input` for a broken adversary. */
-export async function prepare({ of, bug, adversary }: Search): Promise<void> {
-  if (adversary) await ownAdversaries([adversary])
+/** Adversaries and variants that a search names by their files. A process builds each file once. */
+const built = new Map<string, OwnAdversaries[string]>()
+
+async function buildOnce(kind: 'adversary' | 'variant', file: string): Promise<void> {
+  if (built.has(file)) return
+  const code = await bundle(kind, file, '.')
+  const load = () => blaming(kind, file, () => madeBy<Wrap>(code, {}))
+  load()
+  built.set(file, load)
+}
+
+/** Builds the variant, and those of the adversaries that are files. Throws `bad_input`. */
+async function ownAdversaries({
+  byzantine,
+  variant,
+}: Pick<Scenario, 'byzantine' | 'variant'>): Promise<OwnAdversaries> {
+  for (const name of Object.values(byzantine)) if (!isAdversaryName(name)) await buildOnce('adversary', name)
+  if (variant !== undefined) await buildOnce('variant', variant)
+  return Object.fromEntries(built)
+}
+
+/**
+ * Builds what the search runs, so that its processes need not each do so. Returns the code of an adversary that is a file,
+ * and of a variant. Throws `bad_input` if that is broken.
+ */
+export async function prepare({
+  of,
+  bug,
+  adversary,
+  variant,
+}: Search): Promise<{ adversary?: string; variant?: string }> {
+  await ownAdversaries({ byzantine: adversary ? [adversary] : [], variant })
   if (of === 'consensus') await buildSimulated(consensusEntry, patchesFor(bug))
+  return {
+    ...(adversary && !isAdversaryName(adversary) && { adversary: await bundle('adversary', adversary, '.') }),
+    ...(variant && { variant: await bundle('variant', variant, '.') }),
+  }
 }
 
 /** Returns the schedule of a seed. */
 async function scenarioOf(seed: number, search: Search): Promise<Scenario> {
   const { validators, adversary, byzantine, twins, changes, bug } = search
-  const { drawChanges, drawScenario, twinsScenario } = await loadConsensus(bug)
+  const { drawChanges, drawScenario, twinsScenario, withGraph } = await loadConsensus(bug)
   if (twins) return twinsScenario(seed, twins === true ? undefined : twins)
   const size = validators && new Random(seed).fork(100).pick(validators)
   const wished = consensusBugNamed(bug)?.wish
   const adversaries = adversary === undefined ? undefined : [adversary]
   const wish = Object.entries({ validators: size, adversaries, byzantine }).filter(([, value]) => value !== undefined)
   const draw = changes || consensusBugNamed(bug)?.needsChanges ? drawChanges : drawScenario
-  return draw(seed, { ...wished, ...Object.fromEntries(wish) })
+  return withGraph(seed, draw(seed, { ...wished, ...Object.fromEntries(wish) }))
 }
 
 /** Plays a scenario of consensus alone. */
 export async function play(seed: number, scenario: Scenario, bug?: string, print?: Print): Promise<Outcome> {
   const { runSchedule } = await loadConsensus(bug)
-  const result = await runSchedule(seed, scenario, print, await ownAdversaries(Object.values(scenario.byzantine)))
+  const result = await runSchedule(seed, scenario, print, await ownAdversaries(scenario))
   const { height, view, recoveryMs, boundMs } = result
   const liars = Object.entries(scenario.byzantine).map(([node, name]) => `v${node} ${name}`)
   const lists = scenario.changes?.steps.map(({ validators }) => `then v${validators.join(' v')}`) ?? []
   const who = [
-    `${scenario.validators} validators`,
+    counted(scenario.validators, 'validator'),
+    ...(scenario.graph ? [`links ${scenario.graph.links.map(link => link.join('-')).join(' ')}`] : []),
     ...lists,
     ...liars,
     ...scenario.faults.map(({ type }) => type),
@@ -120,7 +162,13 @@ async function runWhole(seed: number, bug: string | undefined, print: Print | un
   const result = await runWholeSchedule(seed, { bug: planted, print })
   const { network, faults } = result.manifest
   const liars = Object.entries(network.byzantine).map(([node, liar]) => `${node} ${misbehaviourOf(liar).name}`)
-  const text = [`${network.validators} validators`, ...liars, ...faults.map(({ action }) => action)].join(', ')
+  const links = network.topology ? [`links ${topologyText(network.topology)}`] : []
+  const text = [
+    counted(network.validators, 'validator'),
+    ...links,
+    ...liars,
+    ...faults.map(({ action }) => action),
+  ].join(', ')
   const { outcome, violations, traceHash } = result
   return { seed, outcome, violations, traceHash, text, recoveryShare: 0 }
 }
@@ -128,7 +176,7 @@ async function runWhole(seed: number, bug: string | undefined, print: Print | un
 /** Runs the schedule of a seed. */
 export async function runSeed(search: Search, seed: number, print?: Print): Promise<Outcome> {
   if (search.of === 'system') return runWhole(seed, search.bug, print)
-  return play(seed, await scenarioOf(seed, search), search.bug, print)
+  return play(seed, { ...(await scenarioOf(seed, search)), variant: search.variant }, search.bug, print)
 }
 
 /**
@@ -182,11 +230,11 @@ const format = 'mupib/scenario/2'
 /** Makes a failing schedule smaller, and stores it in a file. */
 export async function shrinkTo(file: string, { seed, scenario, violations }: Outcome, bug?: string): Promise<string> {
   const { shrink } = await loadConsensus(bug)
-  const own = await ownAdversaries(Object.values(scenario!.byzantine))
+  const own = await ownAdversaries(scenario!)
   const { failure, runs } = await shrink({ seed, scenario: scenario!, ...violations[0]! }, own)
   fs.writeFileSync(file, `${JSON.stringify({ format, bug, ...failure } satisfies ScenarioFile, undefined, 2)}\n`)
   const { validators, faults, submissions } = failure.scenario
-  return `shrunk in ${runs} schedules to ${validators} validators, ${faults.length} faults and ${submissions.length} records`
+  return `shrunk in ${counted(runs, 'schedule')} to ${counted(validators, 'validator')}, ${counted(faults.length, 'fault')} and ${counted(submissions.length, 'record')}`
 }
 
 /** Throws `bad_input` for a file that holds no schedule. */

@@ -1,24 +1,21 @@
-// Schedules in which banks and auditors run out of their daily budgets (E8), and their customers out of their shares.
+// The fault profile in which banks and auditors run out of their daily budgets (E8), and their customers out of their shares.
 //
 // A day lasts ten seconds here, so waits of hours and expiring tokens are not covered.
-import { Random } from '../../consensus/random.ts'
+import type { Random } from '../../consensus/random.ts'
 import type { Fault, Manifest } from '../experiments/file/manifest.ts'
 import { change, switchedOn } from './bugs/change.ts'
-import { isSlowRun } from './twists.ts'
 
-/** From this seed on, schedules have `withSpentBudgets` in place of the twists. */
 export const spentBudgetsFrom = 6_000_000
 
 /** Makes a budget's day last ten seconds. One that a run can spend would otherwise take hours to refill. */
-export const shortDays = ['node/ledger/budget.ts', 'node/common/party/ledger-shares.ts'].map(file =>
+export const shortDays = ['node/ledger/budget.ts', 'node/party/ledger-shares.ts'].map(file =>
   change(file, 'const dayMs = 86_400_000', `const dayMs = ${switchedOn('shortDays')} ? 10_000 : 86_400_000`),
 )
 
 /** Floods the ledger in the name of a bank, an auditor or a probe. Shares keep customers from spending a whole budget. */
-export function withSpentBudgets(seed: number, plain: Manifest): Manifest {
+export function withSpentBudgets(random: Random, plain: Manifest): Manifest {
   const { network, load, phases } = plain
-  if (isSlowRun(plain) || network.kilobytesPerSecond !== undefined) return plain
-  const random = new Random(seed).fork(94)
+  if (network.kilobytesPerSecond !== undefined) return plain
   const bytesPerDay = random.between(100_000, 250_000)
   const when = { at: random.below(1_000), lasts: random.between(1_000, 2_000), every: undefined }
   const signer = random.pick(['bank', 'auditor', 'probe-1'] as const)

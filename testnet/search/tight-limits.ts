@@ -2,30 +2,27 @@
 // so what happens when they are full would never be tried. FoundationDB turns its knobs for the same reason.
 //
 // Quotas that refuse work keep their size, because one tight limit can hide another.
-import type { Manifest } from '../experiments/file/manifest.ts'
 import { change, switchedOn } from './bugs/change.ts'
-import { changesFrom } from './changes.ts'
-import { isSlowRun } from './twists.ts'
 
 /** From this seed on, seeds repeat the schedules from seed 0 on, with tight limits. */
 export const tightLimitsFrom = 20_000_000
-
-/** Where each round trip takes seconds, small windows would only show that they are slow. */
-export const isTight = (seed: number, manifest: Manifest): boolean =>
-  seed >= tightLimitsFrom && seed < changesFrom && !isSlowRun(manifest)
 
 /**
  * By file, and by the text before each value. `stalledMost` has to fit into an announcement, and `newestMax` into a page of
  * transfers.
  */
 const values: Readonly<Record<string, Readonly<Record<string, number>>>> = {
-  'proto/limits.ts': { 'unfinalizedBlocks:': 4, 'fetchBlocks:': 8, 'announceDigests:': 3 },
-  'node/common/ledger-client/settings.ts': { 'inFlightRecords:': 3, 'sessionBytes:': 1, 'followedBytes:': 1 },
-  'node/validator/client-api/answers.ts': { 'recentBytesMax =': 4_096 },
+  'proto/limits.ts': { 'unfinalizedBlocks:': 4, 'fetchBlocks:': 8, 'announceDigests:': 3, 'batchBlocks:': 3 },
+  'node/party/ledger-client/settings.ts': {
+    'inFlightRecords:': 3,
+    'sessionBytes:': 1,
+    'followedBytes:': 1,
+    'busyBatches:': 1,
+  },
   'node/validator/client-api/clients.ts': { 'blocksAtOnce =': 2 },
   'node/validator/replica/signatures.ts': { 'signaturesRemembered =': 16 },
-  'node/common/storage/database.ts': { 'rowsAtOnce =': 2 },
-  'node/common/storage/limits.ts': { 'pageBytesCached:': 4_096, 'rowBytesCached:': 1_024 },
+  'node/platform/storage/database.ts': { 'rowsAtOnce =': 2 },
+  'node/platform/storage/limits.ts': { 'pageBytesCached:': 4_096, 'rowBytesCached:': 1_024 },
   'node/validator/sync/announcements.ts': { 'stalledMost =': 3 },
   'node/auditor/reports/audit.ts': { 'auditRowsMax =': 5 },
   'node/auditor/settlement/outbox.ts': { 'ordersMax =': 3 },
@@ -33,18 +30,23 @@ const values: Readonly<Record<string, Readonly<Record<string, number>>>> = {
   'node/auditor/recovery/redelivery.ts': { '{ page:': 2, ', open:': 6 },
   'node/auditor/reports/reports.ts': { 'pageTokens =': 10 },
   'node/auditor/settlement/settlements.ts': { 'bookedAtOnce =': 2 },
-  'node/bank/channels/channels.ts': { 'askedAtOnce =': 1 },
+  'node/extensions/channels/bank/channels.ts': { 'askedAtOnce =': 1 },
   'node/bank/tokens/issuer.ts': { 'signedAtOnce =': 4 },
   'node/bank/accounts/statements.ts': { 'statementRowsMax =': 7 },
   'node/bank/accounts/transfers.ts': { 'newestMax =': 3 },
-  'node/common/channel/escrow/tracker.ts': { 'heightsUnwritten =': 3 },
-  'node/common/channel/escrow/relay.ts': { 'callerRecordsMax =': 1 },
-  'node/common/channel/limits.ts': { 'newsChannels:': 1, 'turnProofs:': 1, 'turnPayments:': 2, 'clientTurnEvents:': 2 },
-  'node/common/party/decided-records.ts': { 'fetchedAtOnce =': 2 },
-  'node/common/http/identity.ts': { 'knownMax =': 2 },
-  'node/common/party/members/member-registry.ts': { 'pageRecords =': 1 },
-  'node/common/runtime/parts.ts': { 'transfersPerPage =': 3 },
-  'node/common/http/shared-key.ts': { 'knownMax =': 2 },
+  'node/extensions/channels/escrow/tracker.ts': { 'heightsUnwritten =': 3 },
+  'node/extensions/channels/escrow/relay.ts': { 'callerRecordsMax =': 1 },
+  'node/extensions/channels/limits.ts': {
+    'newsChannels:': 1,
+    'turnProofs:': 1,
+    'turnPayments:': 2,
+    'clientTurnEvents:': 2,
+  },
+  'node/party/decided-records.ts': { 'fetchedAtOnce =': 2 },
+  'node/platform/http/identity.ts': { 'knownMax =': 2 },
+  'node/party/members/member-registry.ts': { 'pageRecords =': 1 },
+  'node/platform/runtime/parts.ts': { 'transfersPerPage =': 3 },
+  'node/platform/http/shared-key.ts': { 'knownMax =': 2 },
   'node/till/auditors.ts': { 'smallOfUserMax =': 2, 'waitsOfUserMax =': 1 },
   'node/till/recovery/lost-sales.ts': { 'replayedAtOnce =': 2 },
   'node/till/home.ts': { 'salesPageMax =': 5 },

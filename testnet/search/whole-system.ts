@@ -1,7 +1,7 @@
 // Schedules of the whole system: a seed draws an experiment, the programs run it in a simulated world, and every rule is checked.
 //
 // Usually one process dies again and again, often right after a message that overtook a write. One seed in twenty has
-// slow links, and mostly no theme. Every 23rd seed runs twice (I13). Processes have no memory of their own, and process
+// slow links, and few fault profiles. Every 23rd seed runs twice (I13). Processes have no memory of their own, and process
 // ids, file modes, terminals and garbage collection are not simulated. Wallets share one clock, which is never wrong.
 import type { EngineRun, SimulatedBuild } from '../experiments/engine.ts'
 import type { Manifest } from '../experiments/file/manifest.ts'
@@ -10,10 +10,10 @@ import { loadSimulated } from '../simulated/build.ts'
 import { type PlantedBug, patchesOf, plant } from './bugs/change.ts'
 import { writtenManifest } from './bugs/schedules.ts'
 import { checkWhole } from './checks/index.ts'
-import { drawExperiment } from './draw-experiment.ts'
 import { plantedBugs } from './planted-bugs.ts'
+import { drawExperiment, hasTightLimits } from './profiles/table.ts'
 import { shortDays } from './spent-budgets.ts'
-import { isTight, tightLimits } from './tight-limits.ts'
+import { tightLimits } from './tight-limits.ts'
 import { scheduleSeedOf, timingOf } from './timings.ts'
 
 export interface WholeResult {
@@ -59,7 +59,7 @@ export async function runWholeSchedule(seed: number, options?: WholeOptions): Pr
 async function runChecked(manifest: Manifest, seed: number, { bug, print }: WholeOptions = {}): Promise<WholeResult> {
   const switches = {
     ...(manifest.network.bytesPerDay ? { shortDays } : {}),
-    ...(isTight(scheduleSeedOf(seed), manifest) ? { tightLimits } : {}),
+    ...(hasTightLimits(scheduleSeedOf(seed), manifest) ? { tightLimits } : {}),
   }
   const { runSimulated } = await loadSimulated<SimulatedBuild>(
     'testnet/simulated/experiment.ts',

@@ -1,4 +1,5 @@
 // Draws a chart as a standalone SVG: lines, intervals as bands or single runs as dots, a legend and axis labels.
+// The caption is not drawn, because a paper sets its own. The SVG has it as its `title` and `desc`.
 import * as Plot from '@observablehq/plot'
 import { drawPlot, escapeText, shortNumbers } from './drawing.ts'
 
@@ -62,8 +63,8 @@ const panelHeight = 360
 const rowGap = 14
 /** Padding for the outer halves of the first and the last tick label. */
 const namedInset = 32
-const headHeight = 72
-const legendY = 58
+const headHeight = 28
+const legendY = 14
 const legendRowHeight = 18
 const sideMargins = 100
 /** What was broken is named above the plot, in rows of this height. */
@@ -111,11 +112,14 @@ export function drawChart(chart: Chart): string {
   })
   const open = `<svg xmlns="http://www.w3.org/2000/svg" width="${width}" height="${height}" viewBox="0 0 ${width} ${height}"`
   const background = `<rect width="${width}" height="${height}" fill="white"/>`
-  const body = [`<title>${escapeText(chart.title)}</title>`, background, headOf(chart), legend.svg, ...panels].join(
-    '\n',
-  )
+  const caption = `<title>${escapeText(chart.title)}</title><desc>${escapeText(chart.subtitle)}</desc>`
+  const body = [caption, background, legend.svg, ...panels].join('\n')
   return `${shortNumbers(`${open} font-family="${fontFamily}">\n${body}`)}\n</svg>\n`
 }
+
+/** Returns a drawn chart as a figure for a page, with its subtitle below it. */
+export const captioned = (svg: string): string =>
+  `<figure class="drawn">${svg}<figcaption>${/<desc>([^<]*)/.exec(svg)?.[1] ?? ''}</figcaption></figure>`
 
 function drawPanel(
   { title, yLabel, isLogarithmic, series }: ChartPanel,
@@ -247,13 +251,6 @@ const marksIn = (events: readonly ChartMark[], named: ReturnType<typeof placed>)
     }),
   ),
 ]
-
-function headOf({ title, subtitle }: Chart): string {
-  return [
-    `<text x="16" y="24" text-anchor="start" font-size="16" font-weight="bold">${escapeText(title)}</text>`,
-    `<text x="16" y="42" text-anchor="start" font-size="12" fill="#444">${escapeText(subtitle)}</text>`,
-  ].join('')
-}
 
 /** Entries that do not fit the width go into further rows, which take `extraHeight`. */
 function legendOf(colours: ReadonlyMap<string, string>, width: number): { svg: string; extraHeight: number } {

@@ -4,6 +4,7 @@ import { existsSync, readFileSync } from 'node:fs'
 import * as os from 'node:os'
 import * as path from 'node:path'
 import { root } from '../../cli/built.js'
+import { counted } from '../../proto/formatting.ts'
 
 export interface Environment {
   readonly mupib: string
@@ -57,6 +58,6 @@ export function environment(): Environment {
 export function environmentText(made: Environment): string {
   const { mupib, commit, isChanged, node, platform, host, processor, cores, load } = made
   const state = commit === undefined ? '' : ` (${commit.slice(0, 12)}${isChanged ? ' with uncommitted changes' : ''})`
-  const machine = `${host}: ${cores} cores${processor === '' ? '' : ` of ${processor}`}, load ${load}`
+  const machine = `${host}: ${counted(cores, 'core')}${processor === '' ? '' : ` of ${processor}`}, load ${load}`
   return [`mupib ${mupib}${state}`, `Node ${node}`, platform, machine].join(' · ')
 }

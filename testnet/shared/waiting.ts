@@ -37,6 +37,20 @@ export async function holdsWithin(
   return true
 }
 
+/** Repeats a step until the run ends or the returned function is called, which throws what a step has thrown. */
+export function repeating(signal: AbortSignal, step: (ended: AbortSignal) => Promise<void>): () => Promise<void> {
+  const stop = new AbortController()
+  const ended = AbortSignal.any([stop.signal, signal])
+  const steps = (async () => {
+    while (!ended.aborted) await step(ended)
+  })()
+  steps.catch(() => {})
+  return () => {
+    stop.abort()
+    return steps
+  }
+}
+
 /**
  * Runs `work` for each item, `atOnce` at a time. After a failure it starts no more, and throws the first failure once
  * the running ones have finished.

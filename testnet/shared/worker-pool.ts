@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url'
 import { inspect } from 'node:util'
 import { Tinypool } from 'tinypool'
 import { freshBuild } from '../../cli/built.js'
-import { unlessAborted } from '../../node/common/runtime/interrupt.ts'
+import { unlessAborted } from '../../node/platform/runtime/interrupt.ts'
 import { MupibError } from '../../proto/errors.ts'
 
 const root = new URL('../..', import.meta.url)

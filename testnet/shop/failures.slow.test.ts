@@ -7,14 +7,14 @@ import { joiningWorld } from '../../cli/join/testing/world.ts'
 import { Browser, chromium, chromiumNote } from '../../cli/testing/browser.ts'
 import { pageFiles, pageSettings } from '../../cli/wallet/page-files.ts'
 import { openAuditorHome } from '../../node/auditor/home.ts'
-import { addTimeRoute } from '../../node/common/http/time-route.ts'
-import { identityOf } from '../../node/common/party/party-home.ts'
-import { publicTill } from '../../node/paywall/open-till.ts'
-import { paywall } from '../../node/paywall/paywall.ts'
+import { skipTime } from '../../node/extensions/paywall/buyer/testing/market.ts'
+import { publicTill } from '../../node/extensions/paywall/seller/open-till.ts'
+import { paywall } from '../../node/extensions/paywall/seller/paywall.ts'
+import { identityOf } from '../../node/party/party-home.ts'
+import { addTimeRoute } from '../../node/platform/http/time-route.ts'
 import { openAccount } from '../../node/testing/parties/bank.ts'
 import { BankWorld } from '../../node/testing/parties/bank-world.ts'
 import { until } from '../../node/testing/waiting.ts'
-import { skipTime } from '../../node/wallet/http/testing/market.ts'
 import { Reader, withSkipTime } from './testing/reader.ts'
 import { serverOf } from './wallet-host.ts'
 
@@ -75,7 +75,7 @@ describe.skipIf(!chromium)(`the wallet's page${chromiumNote}`, { timeout: 120_00
     await world.auditor(10, 100_000)
     const auditor = await relayTo(world, 'auditor')
     await openAccount(world.bank, world.net, 'vendor', 'news', 100)
-    const till = await publicTill((await world.till('news')).till, { onWarning() {} })
+    const till = await publicTill(await world.till('news'), { onWarning() {} })
     const host = serverOf(await pageFiles(pageSettings(world.net.dir)))
     onTestFinished(() => host.close())
     const wallet = `${await host.listen({ host: '127.0.0.1', port: 0 })}/`

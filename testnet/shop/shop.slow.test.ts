@@ -10,15 +10,15 @@ import { createAuthority } from '../../cli/authority/create.ts'
 import { Browser, chromium, chromiumNote } from '../../cli/testing/browser.ts'
 import { mupib } from '../../cli/testing/programs.ts'
 import { createVendor } from '../../cli/till/create.ts'
-import { allowWalletPagesAtStandby } from '../../node/common/http/cors.ts'
-import { standbyHeader } from '../../node/common/http/failover.ts'
-import { readCertificateFile } from '../../node/common/party/party-home.ts'
-import { newestFormat } from '../../node/common/storage/format.ts'
-import { openTill } from '../../node/paywall/open-till.ts'
-import { paywall } from '../../node/paywall/paywall.ts'
+import { openTill } from '../../node/extensions/paywall/seller/open-till.ts'
+import { paywall } from '../../node/extensions/paywall/seller/paywall.ts'
+import { readCertificateFile } from '../../node/party/party-home.ts'
+import { allowWalletPagesAtStandby } from '../../node/platform/http/cors.ts'
+import { standbyHeader } from '../../node/platform/http/failover.ts'
+import { newestFormat } from '../../node/platform/storage/format.ts'
 import { eventually } from '../../node/testing/waiting.ts'
 import { parseCertificate } from '../../proto/certificates.ts'
-import { blocksAt, openMarket } from '../load/market.ts'
+import { blocksAt, openNetworkClient } from '../load/network-client.ts'
 import { charterAuthority } from '../network/ceremony.ts'
 import { upNetwork } from '../network/network.ts'
 import { listProcesses } from '../network/process-table.ts'
@@ -112,7 +112,7 @@ describe.skipIf(!chromium)(`a person in a browser${chromiumNote}`, { timeout: 12
   }
 
   async function emptyQueue() {
-    const { auditor } = openMarket(files)
+    const { auditor } = openNetworkClient(files)
     await auditor('POST', '/flush', {})
     await soon(async () => expect((await blocksAt(auditor)).every(({ state }) => state === 'decided')).toBe(true))
   }
@@ -529,7 +529,7 @@ describe.skipIf(!chromium)(`a person in a browser${chromiumNote}`, { timeout: 12
     const spent = kept.reduce((sum, { price }) => sum + price, 0)
     expect(cents(await home(), 'In your account')).toBe(Number(playMoney) - spent)
     await emptyQueue()
-    expect((await openMarket(files).auditor('GET', '/trust')).map(({ gamma }) => gamma)).toEqual([0])
+    expect((await openNetworkClient(files).auditor('GET', '/trust')).map(({ gamma }) => gamma)).toEqual([0])
   })
 
   it('is told before paying that its cookies are blocked, and that it is offline', async () => {
@@ -604,7 +604,7 @@ describe.skipIf(!chromium)(`a person in a browser${chromiumNote}`, { timeout: 12
     await reader.confirms()
     await reader.sees('Your account has too little money')
     const [{ key }] = JSON.parse(readFileSync(batch, 'utf8')).applications
-    await openMarket(files).bank('POST', '/deposits', { account: key, amount: 500n, reference: 'transfer' })
+    await openNetworkClient(files).bank('POST', '/deposits', { account: key, amount: 500n, reference: 'transfer' })
     await reader.clicks('Try again')
     await reader.confirms()
     await reader.reads(url)

@@ -1,16 +1,16 @@
 // Serves the wallet's page on loopback, and gives each visitor a certificate and an account with play money.
 import { extname, join } from 'node:path'
 import Fastify, { type FastifyInstance } from 'fastify'
-import { issue } from '../../cli/authority/authority.ts'
 import { pageFiles, pageSettings } from '../../cli/wallet/page-files.ts'
-import { checkSource } from '../../node/common/http/http-server.ts'
-import { requestError } from '../../node/common/http/server.ts'
-import { readCertificateFile } from '../../node/common/party/party-home.ts'
-import { parsePublicKey, statOf } from '../../node/common/runtime/files.ts'
-import { Mutex } from '../../node/common/runtime/mutex.ts'
+import { issue } from '../../node/authority/authority.ts'
+import { readCertificateFile } from '../../node/party/party-home.ts'
+import { checkSource } from '../../node/platform/http/http-server.ts'
+import { requestError } from '../../node/platform/http/server.ts'
+import { parsePublicKey, statOf } from '../../node/platform/runtime/files.ts'
+import { Mutex } from '../../node/platform/runtime/mutex.ts'
 import { toHex } from '../../proto/bytes.ts'
 import { certificateToText } from '../../proto/payment/certificate-text.ts'
-import { type Market, openMarket } from '../load/market.ts'
+import { type NetworkClient, openNetworkClient } from '../load/network-client.ts'
 import type { NetworkFiles } from '../network/folders.ts'
 
 /** In minor units. */
@@ -29,7 +29,7 @@ export function serverOf(files: Readonly<Record<string, string>>): FastifyInstan
 }
 
 /** Returns the key's certificate. A repeat changes nothing. */
-async function admit({ files, bank }: Market, publicKey: string): Promise<string> {
+async function admit({ files, bank }: NetworkClient, publicKey: string): Promise<string> {
   const name = `reader-${publicKey.slice(0, 12)}`
   const out = join(files.dir, 'readers', publicKey)
   const file = join(out, 'certificate.pem')
@@ -42,11 +42,11 @@ async function admit({ files, bank }: Market, publicKey: string): Promise<string
 
 export async function walletHost(network: NetworkFiles): Promise<FastifyInstance> {
   const server = serverOf(await pageFiles({ ...pageSettings(network.dir), playMoney: 'play-money' }))
-  const [market, admitting] = [openMarket(network), new Mutex()]
+  const [networkClient, admitting] = [openNetworkClient(network), new Mutex()]
   server.post<{ Querystring: { key?: string } }>('/play-money', async request => {
     checkSource(request)
     const key = toHex(parsePublicKey(String(request.query.key), 'key'))
-    return { certificate: await admitting.run(() => admit(market, key)) }
+    return { certificate: await admitting.run(() => admit(networkClient, key)) }
   })
   server.setErrorHandler((error, _, reply) => {
     const { status, failure } = requestError(error)

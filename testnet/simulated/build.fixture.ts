@@ -3,15 +3,15 @@ import { randomBytes, randomInt } from 'node:crypto'
 import { createServer } from 'node:http'
 import { connect, Server } from 'node:net'
 import { setTimeout as pause } from 'node:timers/promises'
-import { systemRandom } from '../../node/common/runtime/backoff.ts'
-import { wholeRange } from '../../node/common/storage/database.ts'
-import { blockKey } from '../../node/common/storage/keys.ts'
-import { openLevelDatabase } from '../../node/common/storage/level-database.ts'
+import { systemRandom } from '../../node/platform/runtime/backoff.ts'
+import { wholeRange } from '../../node/platform/storage/database.ts'
+import { blockKey } from '../../node/platform/storage/keys.ts'
+import { openLevelDatabase } from '../../node/platform/storage/level-database.ts'
 import { currentScheduler } from './scheduler.ts'
 import { storeIn } from './stores.ts'
 
-export { noiseCrypto } from '../../node/common/p2p/noise-crypto.ts'
-export { openLevelDatabase } from '../../node/common/storage/level-database.ts'
+export { noiseCrypto } from '../../node/platform/p2p/noise-crypto.ts'
+export { openLevelDatabase } from '../../node/platform/storage/level-database.ts'
 export { Scheduler } from './scheduler.ts'
 
 /** Uses every kind of timer and random source, and returns the results. */
@@ -58,10 +58,10 @@ export function giveUpDialling(onClose: () => void): void {
 export function endIdleServer(count: number, how: 'close' | 'die', onClose: (connection: number) => void): void {
   const at = { port: 8080 }
   const scheduler = currentScheduler()!
-  const life = scheduler.party('server').start()
-  scheduler.after(0, life, () => {
+  const incarnation = scheduler.party('server').start()
+  scheduler.after(0, incarnation, () => {
     const server = createServer({}, (_, response) => response.end()).listen(at)
-    setTimeout(() => (how === 'close' ? server.close() : life.end()), 500)
+    setTimeout(() => (how === 'close' ? server.close() : incarnation.end()), 500)
   })
   for (let connection = 0; connection < count; connection++)
     setTimeout(() => {
@@ -75,8 +75,8 @@ export function endIdleServer(count: number, how: 'close' | 'die', onClose: (con
 export function writeToTheDead(onEvent: (name: string) => void): void {
   const at = { port: 8080, allowHalfOpen: true }
   const scheduler = currentScheduler()!
-  const life = scheduler.party('server').start()
-  scheduler.after(0, life, () => new Server({}, () => setTimeout(() => life.end(), 100)).listen(at))
+  const incarnation = scheduler.party('server').start()
+  scheduler.after(0, incarnation, () => new Server({}, () => setTimeout(() => incarnation.end(), 100)).listen(at))
   setTimeout(() => {
     const socket = connect(at).resume()
     for (const name of ['end', 'error']) socket.on(name, () => onEvent(name))

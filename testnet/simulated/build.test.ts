@@ -95,7 +95,7 @@ describe('the simulated build', () => {
   })
 
   it('loads a build once for each set of switches', async () => {
-    const file = 'node/common/runtime/backoff.ts'
+    const file = 'node/platform/runtime/backoff.ts'
     const planted = [
       { file, find: 'randomInt(2 ** 32) / 2 ** 32', replace: "switches_.has('a') + 2 * switches_.has('b')" },
     ]
@@ -104,9 +104,9 @@ describe('the simulated build', () => {
   })
 
   it('plants bugs, and refuses those that do not fit', async () => {
-    const file = 'node/common/runtime/backoff.ts'
+    const file = 'node/platform/runtime/backoff.ts'
     const planted = [{ file, find: 'randomInt(2 ** 32) / 2 ** 32', replace: '7' }]
-    const { systemRandom } = await loadSimulated<typeof import('../../node/common/runtime/backoff.ts')>(file, planted)
+    const { systemRandom } = await loadSimulated<typeof import('../../node/platform/runtime/backoff.ts')>(file, planted)
     expect(systemRandom()).toBe(7)
     await expect(buildSimulated(file, [{ file, find: 'not there', replace: '' }])).rejects.toThrow(
       'stands there 0 times',

@@ -168,6 +168,7 @@ const cases: Readonly<Record<string, Case>> = {
     { isolate: { nodes: 'leader' } },
     { bridge: { via: 'v1', sides: [['v2'], ['v3', 'v4']] } },
     { followLeader: { every: '100ms' } },
+    { topology: { graph: 'line' } },
   ),
   'processes fail': inTurn(
     { kill: { nodes: ['v1', 'bank', 'auditor', 'vendor-1'] } },

@@ -1,6 +1,7 @@
 // An experiment in a simulated world: the engine for real processes runs in it as it is, and so does everything that it starts.
 // Consensus alone has an engine of its own.
 
+import { curveOf } from '../../cli/own-code/trust-function.ts'
 import { toJson } from '../../proto/formatting.ts'
 import type { EngineRun, SimulatedBuild } from '../experiments/engine.ts'
 import { isConsensusAlone } from '../experiments/file/scope.ts'
@@ -11,7 +12,8 @@ import { worldFiles } from './files.ts'
 import { processTable } from './machine.ts'
 import { freeSignals } from './replaced/abort-signal.ts'
 import { freeHttp } from './replaced/http.ts'
-import { currentLife, Scheduler } from './scheduler.ts'
+import { ownTrust } from './replaced/trust.ts'
+import { currentIncarnation, Scheduler } from './scheduler.ts'
 
 /** The virtual milliseconds that a run may take beyond its phases before it is aborted. */
 const othersMs = 240_000
@@ -24,6 +26,13 @@ export const runSimulated: SimulatedBuild['runSimulated'] = async (manifest, opt
   const [engine, settling] = isConsensusAlone(manifest) ? [consensusEngine, 'promises' as const] : [realEngine]
   const scheduler = new Scheduler(options.worldSeed ?? options.seed, settling, processors)
   scheduler.syncMs = syncTime ?? scheduler.syncMs
+  const { trustModel, blockSize } = manifest.load
+  const curves = new Map<number, number[]>()
+  const curveFor = (w0: number): number[] | undefined =>
+    typeof trustModel === 'object'
+      ? curves.getOrInsertComputed(w0, () => curveOf(trustModel, options.ownCode!, w0))
+      : undefined
+  const trustCurve = curveFor(blockSize)
   let result: EngineRun | undefined
   let failure: { readonly error: unknown } | undefined
   const fail = (error: unknown): void => {
@@ -38,6 +47,7 @@ export const runSimulated: SimulatedBuild['runSimulated'] = async (manifest, opt
   }
   scheduler.after(0, undefined, () => {
     processTable().onLog = trace
+    ownTrust().curveFor = curveFor
     const runner = processTable().start({
       party: 'runner',
       commandLine: ['node', 'experiment'],
@@ -45,8 +55,8 @@ export const runSimulated: SimulatedBuild['runSimulated'] = async (manifest, opt
       write: (_stream, text) => progress(text),
     })
     worldFiles().makeFolder('/run')
-    runner.life.onError = fail
-    scheduler.after(0, runner.life, () => {
+    runner.incarnation.onError = fail
+    scheduler.after(0, runner.incarnation, () => {
       // The caller's signal stays outside: its listeners would run as whichever process had the last event. A world
       // leaves nothing to clean up, so an interrupt just ends it.
       engine(manifest, { ...options, progress, folder: '/run', signal: new AbortController().signal }).then(run => {
@@ -54,7 +64,7 @@ export const runSimulated: SimulatedBuild['runSimulated'] = async (manifest, opt
       }, fail)
     })
   })
-  const onError = (error: unknown): void => (currentLife()?.onError ?? fail)(error)
+  const onError = (error: unknown): void => (currentIncarnation()?.onError ?? fail)(error)
   const log = options.keepsMessages ? new MessageLog(() => scheduler.now) : undefined
   process.on('unhandledRejection', onError).on('uncaughtException', onError)
   try {
@@ -80,6 +90,7 @@ export const runSimulated: SimulatedBuild['runSimulated'] = async (manifest, opt
     ...result,
     engine: 'simulated',
     traceHash: scheduler.hash,
+    trustCurve,
     startedAt: undefined,
     durationMs: Math.round(scheduler.now),
     messages: log?.deliveries(result.loadBeganAt!),

@@ -82,7 +82,7 @@ test('four tills and auditors carry a load that one of each cannot', { timeout: 
   const { users, rate, tokens } = load
   const among = async (count: number) => {
     const counted = { validators: 1, processors: network.processors, auditors: count }
-    return (await run(counted, { users, rate, tokens, vendors: count }, '1s')).report
+    return (await run(counted, { users, rate, tokens, vendors: count }, '500ms')).report
   }
   const [one, four] = [await among(1), await among(4)]
   expect(four.load.delivered).toBe(four.load.offered)

@@ -1,7 +1,7 @@
 // The processes of a simulated machine: the process table, and how processes start, receive signals and exit.
 import { EventEmitter } from 'node:events'
 import { worldFiles } from './files.ts'
-import { currentLife, type Life, perWorld, type Scheduler } from './scheduler.ts'
+import { currentIncarnation, type Incarnation, perWorld, type Scheduler } from './scheduler.ts'
 
 /** How a process ended, as `exit` events tell it. */
 export type ProcessEnd = readonly [exitCode: number | null, signal: NodeJS.Signals | null]
@@ -19,16 +19,16 @@ export interface ProcessOptions {
 export class SimulatedProcess {
   readonly pid: number
   readonly options: ProcessOptions
-  readonly life: Life
+  readonly incarnation: Incarnation
   /** Signals, and errors that nobody caught. */
   readonly events = new EventEmitter()
   exitCode: number | undefined
   readonly #onEnd = new Set<(end: ProcessEnd) => void>()
   #end: ProcessEnd | undefined
 
-  constructor(pid: number, life: Life, options: ProcessOptions) {
+  constructor(pid: number, incarnation: Incarnation, options: ProcessOptions) {
     this.pid = pid
-    this.life = life
+    this.incarnation = incarnation
     this.options = options
     this.events.setMaxListeners(0)
     const { commandLine, workingDir } = options
@@ -54,20 +54,20 @@ export class SimulatedProcess {
   end(exitCode: number | null, signal: NodeJS.Signals | null = null): void {
     if (this.#end) return
     this.#end = [exitCode, signal]
-    this.life.end()
+    this.incarnation.end()
     for (const listener of this.#onEnd) listener(this.#end)
   }
 
   signal(name: NodeJS.Signals): void {
     if (name === 'SIGKILL') this.end(null, name)
     else if (name === 'SIGSTOP') {
-      this.life.suspend()
+      this.incarnation.suspend()
       this.#show('T')
     } else if (name === 'SIGCONT') {
-      this.life.resume()
+      this.incarnation.resume()
       this.#show('S')
     } else
-      this.life.party.scheduler.after(0, this.life, () => {
+      this.incarnation.party.scheduler.after(0, this.incarnation, () => {
         if (!this.events.emit(name, name)) this.end(null, name)
       })
   }
@@ -76,7 +76,7 @@ export class SimulatedProcess {
 class ProcessTable {
   readonly #scheduler: Scheduler
   readonly #running = new Map<number, SimulatedProcess>()
-  readonly #byLife = new WeakMap<Life, SimulatedProcess>()
+  readonly #byIncarnation = new WeakMap<Incarnation, SimulatedProcess>()
   #lastPid = 0
   /** Called with everything that any process writes to its log file. */
   onLog: ((party: string, text: string) => void) | undefined
@@ -93,7 +93,7 @@ class ProcessTable {
     this.#lastPid += 1
     const process = new SimulatedProcess(this.#lastPid, this.#scheduler.party(options.party).start(), options)
     this.#running.set(process.pid, process)
-    this.#byLife.set(process.life, process)
+    this.#byIncarnation.set(process.incarnation, process)
     process.onEnd(() => this.#running.delete(process.pid))
     return process
   }
@@ -102,8 +102,8 @@ class ProcessTable {
     return this.#running.get(pid)
   }
 
-  of(life: Life): SimulatedProcess | undefined {
-    return this.#byLife.get(life)
+  of(incarnation: Incarnation): SimulatedProcess | undefined {
+    return this.#byIncarnation.get(incarnation)
   }
 }
 
@@ -112,6 +112,6 @@ export const processTable = perWorld(scheduler => new ProcessTable(scheduler))
 
 /** The process whose event runs; undefined outside of one. */
 export function currentProcess(): SimulatedProcess | undefined {
-  const life = currentLife()
-  return life && processTable().of(life)
+  const incarnation = currentIncarnation()
+  return incarnation && processTable().of(incarnation)
 }

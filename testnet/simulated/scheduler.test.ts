@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { currentLife, epochMs, type Life, Scheduler } from './scheduler.ts'
+import { currentIncarnation, epochMs, type Incarnation, Scheduler } from './scheduler.ts'
 
 describe('the scheduler', () => {
   it('runs events by time, those of one time in their order, and ends when told', async () => {
@@ -18,38 +18,38 @@ describe('the scheduler', () => {
 
   it('knows who runs, also in what is awaited', async () => {
     const scheduler = new Scheduler(1)
-    const seen: (Life | undefined)[] = []
-    const lives = ['a', 'b'].map(name => scheduler.party(name).start())
+    const seen: (Incarnation | undefined)[] = []
+    const incarnations = ['a', 'b'].map(name => scheduler.party(name).start())
     const wait = async (): Promise<void> => {
       for (let i = 0; i < 50; i++) await null
-      seen.push(currentLife())
+      seen.push(currentIncarnation())
     }
-    for (const life of lives) scheduler.after(1, life, () => void wait())
+    for (const incarnation of incarnations) scheduler.after(1, incarnation, () => void wait())
     await scheduler.run()
-    expect(seen).toEqual(lives)
-    expect(currentLife()).toBeUndefined()
+    expect(seen).toEqual(incarnations)
+    expect(currentIncarnation()).toBeUndefined()
   })
 
   it('lets nothing happen that an ended process began', async () => {
     const scheduler = new Scheduler(1)
     const party = scheduler.party('a')
-    const life = party.start()
+    const incarnation = party.start()
     let hasRun = false
-    scheduler.after(10, life, () => {
+    scheduler.after(10, incarnation, () => {
       hasRun = true
     })
-    scheduler.after(5, undefined, () => life.end())
+    scheduler.after(5, undefined, () => incarnation.end())
     await scheduler.run()
-    expect([hasRun, life.isAlive, party.start().number]).toEqual([false, false, 2])
+    expect([hasRun, incarnation.isAlive, party.start().number]).toEqual([false, false, 2])
   })
 
   it('ends a process right after a packet that overtakes a write', () => {
-    const life = new Scheduler(1).party('a').start()
-    life.endAfterOvertaking(1)
+    const incarnation = new Scheduler(1).party('a').start()
+    incarnation.endAfterOvertaking(1)
     const aliveAfterPacket = (writing: number): boolean => {
-      life.writing = writing
-      life.sent()
-      return life.isAlive
+      incarnation.writing = writing
+      incarnation.sent()
+      return incarnation.isAlive
     }
     expect([0, 1, 0, 1].map(aliveAfterPacket)).toEqual([true, true, true, false])
   })
@@ -76,9 +76,9 @@ describe('the scheduler', () => {
     const scheduler = new Scheduler(1, 'streams', 1)
     const done: [string, number][] = []
     for (const name of ['a', 'b']) {
-      const life = scheduler.party(name).start()
-      scheduler.after(1, life, () => {
-        life.work(10)
+      const incarnation = scheduler.party(name).start()
+      scheduler.after(1, incarnation, () => {
+        incarnation.work(10)
         done.push([name, scheduler.now])
       })
     }
@@ -91,11 +91,11 @@ describe('the scheduler', () => {
 
   it('keeps what falls due while a process is suspended', async () => {
     const scheduler = new Scheduler(1)
-    const life = scheduler.party('a').start()
+    const incarnation = scheduler.party('a').start()
     const log: number[] = []
-    life.suspend()
-    for (const ms of [1, 2]) scheduler.after(ms, life, () => void log.push(scheduler.now))
-    scheduler.after(10, undefined, () => life.resume())
+    incarnation.suspend()
+    for (const ms of [1, 2]) scheduler.after(ms, incarnation, () => void log.push(scheduler.now))
+    scheduler.after(10, undefined, () => incarnation.resume())
     await scheduler.run()
     expect(log).toEqual([10, 10])
   })
@@ -111,11 +111,11 @@ describe('the scheduler', () => {
   it('has the same hash and the same chance for one seed', async () => {
     const play = async (seed: number): Promise<string> => {
       const scheduler = new Scheduler(seed)
-      const life = scheduler.party('a').start()
+      const incarnation = scheduler.party('a').start()
       const step = (): void => {
-        if (scheduler.events < 50) scheduler.after(life.random.below(10), life, step)
+        if (scheduler.events < 50) scheduler.after(incarnation.random.below(10), incarnation, step)
       }
-      scheduler.after(0, life, step)
+      scheduler.after(0, incarnation, step)
       await scheduler.run()
       return scheduler.hash
     }

@@ -1,29 +1,65 @@
-// Virtual time for simulations: one queue of events, run one at a time. Each event belongs to a life, which is one
+// Virtual time for simulations: one queue of events, run one at a time. Each event belongs to an incarnation, which is one
 // process of a party from its start to its end. The party's real code runs inside its events, and so do the
 // continuations of what it awaits, so the scheduler always knows which process is running.
 import { setImmediate } from 'node:timers'
+import TinyQueue from 'tinyqueue'
 import { Random } from '../../consensus/random.ts'
-import { EventQueue, type QueuedEvent } from './event-queue.ts'
 
 /** When virtual time begins, in milliseconds since 1970: 1 June 2026. */
 export const epochMs = 1_780_272_000_000
 
-/** An event of a party's life, or of the world itself. Clearing `run` cancels it. */
-export type ScheduledEvent = QueuedEvent<Life | undefined>
+/** A task at a time. Its owner is an incarnation, or none for a task of the world itself. Clearing `run` cancels it. */
+export interface ScheduledEvent {
+  at: number
+  readonly order: number
+  readonly owner: Incarnation | undefined
+  run: (() => void) | undefined
+}
 
-// The running scheduler and life. They are global, because the code under test asks for time and randomness without
+/** The pending events: a binary heap ordered by time, and then by the order of scheduling. */
+class EventQueue {
+  readonly #heap = new TinyQueue<ScheduledEvent>([], (a, b) => a.at - b.at || a.order - b.order)
+  #order = 0
+
+  get size(): number {
+    return this.#heap.length
+  }
+
+  add(at: number, owner: Incarnation | undefined, run: () => void): ScheduledEvent {
+    const event = { at, order: this.#order++, owner, run }
+    this.put(event)
+    return event
+  }
+
+  /** Inserts an event with its original `order`, so a postponed event still precedes newer events of the same time. */
+  put(event: ScheduledEvent): void {
+    this.#heap.push(event)
+  }
+
+  /** Takes the next event that was not cancelled; undefined if there is none up to a time. */
+  next(until: number): ScheduledEvent | undefined {
+    for (;;) {
+      const first = this.#heap.peek()
+      if (first === undefined || (first.run && first.at > until)) return undefined
+      this.#heap.pop()
+      if (first.run) return first
+    }
+  }
+}
+
+// The running scheduler and incarnation. They are global, because the code under test asks for time and randomness without
 // identifying itself.
 let running: Scheduler | undefined
-let runningLife: Life | undefined
+let runningIncarnation: Incarnation | undefined
 
-/** The life whose event runs now; undefined in events of the world itself and outside of `run`. */
-export const currentLife = (): Life | undefined => runningLife
+/** The incarnation whose event runs now; undefined in events of the world itself and outside of `run`. */
+export const currentIncarnation = (): Incarnation | undefined => runningIncarnation
 
 /** The scheduler whose events run now; undefined outside of `run`. */
 export const currentScheduler = (): Scheduler | undefined => running
 
-/** Returns the random source of the running life, or else of the world. Undefined outside of `run`. */
-export const currentRandom = (): Random | undefined => runningLife?.random ?? running?.random
+/** Returns the random source of the running incarnation, or else of the world. Undefined outside of `run`. */
+export const currentRandom = (): Random | undefined => runningIncarnation?.random ?? running?.random
 
 /** Returns a getter for a value of which each simulation has its own. The value is created on first use. */
 export function perWorld<T>(create: (scheduler: Scheduler) => T): () => T {
@@ -39,8 +75,8 @@ export class Party {
   readonly name: string
   readonly scheduler: Scheduler
   /** The newest process; it may have ended. */
-  life: Life | undefined
-  #lives = 0
+  incarnation: Incarnation | undefined
+  #incarnations = 0
   #wall = { offsetMs: 0, driftRate: 0, since: 0 }
 
   constructor(scheduler: Scheduler, name: string) {
@@ -49,11 +85,11 @@ export class Party {
   }
 
   /** Starts a process; the one before must have ended. */
-  start(): Life {
-    if (this.life?.isAlive) throw new Error(`${this.name} runs already`)
-    this.#lives += 1
-    this.life = new Life(this, this.#lives)
-    return this.life
+  start(): Incarnation {
+    if (this.incarnation?.isAlive) throw new Error(`${this.name} runs already`)
+    this.#incarnations += 1
+    this.incarnation = new Incarnation(this, this.#incarnations)
+    return this.incarnation
   }
 
   /** The party's wall clock, in milliseconds since 1970. */
@@ -72,7 +108,7 @@ export class Party {
 }
 
 /** One process, from its start to its end. Nothing that it began happens after its end. */
-export class Life {
+export class Incarnation {
   readonly party: Party
   /** 1 for the party's first. */
   readonly number: number
@@ -232,7 +268,7 @@ export class Scheduler {
   syncMs = 1.5
   readonly #seed: number
   readonly #settling: Settlements
-  readonly #queue = new EventQueue<Life | undefined>()
+  readonly #queue = new EventQueue()
   readonly #parties = new Map<string, Party>()
   /** When each processor is free; undefined if computing takes no time. */
   readonly #processors: number[] | undefined
@@ -253,7 +289,7 @@ export class Scheduler {
    * in the current event.
    */
   get now(): number {
-    return runningLife?.party.scheduler === this ? Math.max(this.#now, runningLife.busyUntil) : this.#now
+    return runningIncarnation?.party.scheduler === this ? Math.max(this.#now, runningIncarnation.busyUntil) : this.#now
   }
 
   /**
@@ -301,16 +337,16 @@ export class Scheduler {
   }
 
   /**
-   * Runs a task after `ms` virtual milliseconds, unless `life` has ended by then. Tasks of the world itself have no
-   * life.
+   * Runs a task after `ms` virtual milliseconds, unless `incarnation` has ended by then. Tasks of the world itself have no
+   * incarnation.
    */
-  after(ms: number, life: Life | undefined, run: () => void): ScheduledEvent {
-    return this.#queue.add(this.now + ms, life, run)
+  after(ms: number, incarnation: Incarnation | undefined, run: () => void): ScheduledEvent {
+    return this.#queue.add(this.now + ms, incarnation, run)
   }
 
   /** Does the same at a virtual time. Tasks for the same time keep their order, which rounding in `after` may change. */
-  at(time: number, life: Life | undefined, run: () => void): ScheduledEvent {
-    return this.#queue.add(time, life, run)
+  at(time: number, incarnation: Incarnation | undefined, run: () => void): ScheduledEvent {
+    return this.#queue.add(time, incarnation, run)
   }
 
   /** Reschedules an event that could not run when due. It keeps its place before newer events of the same time. */
@@ -348,7 +384,7 @@ export class Scheduler {
       }
       return 'done'
     } finally {
-      runningLife = undefined
+      runningIncarnation = undefined
       running = undefined
     }
   }
@@ -357,7 +393,7 @@ export class Scheduler {
   #perform({ at, owner, run }: ScheduledEvent): Promise<void> {
     this.#events += 1
     this.#mix(Math.floor(at * 1000))
-    runningLife = owner
+    runningIncarnation = owner
     try {
       run!()
     } catch (error) {

@@ -1,10 +1,10 @@
 // The stores on the simulated disk, and the damage that a fault can do to them.
 import { resolve } from 'node:path'
 import type { Random } from '../../consensus/random.ts'
-import type { WriteOp } from '../../node/common/storage/database.ts'
-import { createMemoryDatabase, type MemoryDatabase } from '../../node/common/storage/memory-database.ts'
+import type { WriteOp } from '../../node/platform/storage/database.ts'
+import { createMemoryDatabase, type MemoryDatabase } from '../../node/platform/storage/memory-database.ts'
 import { type Attachment, File, worldFiles } from './files.ts'
-import type { Life } from './scheduler.ts'
+import type { Incarnation } from './scheduler.ts'
 
 /** What keeps a disk from being written. */
 export type DiskFault = 'disk_full' | 'store_write_failed'
@@ -16,7 +16,7 @@ export class StoredDatabase implements Attachment {
   fault: DiskFault | undefined
   /** No write begins before this time of the scheduler. */
   stalledUntil = 0
-  owner: Life | undefined
+  owner: Incarnation | undefined
   batches = 0
   isDamaged = false
   /** Whether the last write must survive a power loss. `tear` can still undo it, like a disk that lied about a sync. */

@@ -2,8 +2,8 @@
 // their blocks.
 
 import { nodeEvents } from '../../cli/terminal/node-events.ts'
-import type { VerifiedAnswer } from '../../node/common/ledger-client/types.ts'
-import { readRunFile } from '../../node/common/runtime/run-file.ts'
+import type { VerifiedAnswer } from '../../node/party/ledger-client/types.ts'
+import { readRunFile } from '../../node/platform/runtime/run-file.ts'
 import type { ListedBlock, NodeEvent } from '../../node/validator/monitoring/http.ts'
 import { assert, MupibError } from '../../proto/errors.ts'
 import { type BenchNetwork, openBenchNetwork } from '../bench/load/bench-network.ts'
@@ -207,7 +207,7 @@ export class Load {
   #hurryUntil = 0
   #waiting: { count: number; resolve: () => void }[] = []
 
-  constructor({ auditor }: BenchNetwork, blocks: Iterator<Uint8Array>, inFlight: number) {
+  constructor({ batches }: BenchNetwork, blocks: Iterator<Uint8Array>, inFlight: number) {
     const onDecided = (answer: VerifiedAnswer): void => {
       this.acknowledged.push(answer)
       this.#waiting = this.#waiting.filter(({ count, resolve }) => {
@@ -218,7 +218,7 @@ export class Load {
     }
     const restMs = (): number => (this.acknowledged.length < this.#hurryUntil ? 0 : beatMs - (Date.now() % beatMs))
     this.#inFlight = inFlight
-    this.#load = new BlockLoad(auditor, blocks, { inFlight, restMs, onDecided })
+    this.#load = new BlockLoad(batches, blocks, { inFlight, restMs, onDecided })
   }
 
   /** Resolves when `count` more blocks have been acknowledged. */

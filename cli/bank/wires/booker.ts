@@ -1,8 +1,9 @@
 // Has the bank book statements that come in any order and may overlap. The bank places each
-// (node/bank/wires/placing/placement.ts), and this file tries again those that it has refused.
+// (node/extensions/bank-files/placing/placement.ts), and this file tries again those that it has refused.
 import { randomUUID } from 'node:crypto'
-import type { Counts } from '../../../node/bank/wires/imports.ts'
-import type { WireOperations } from '../../../node/bank/wires/operations.ts'
+import type { Statement } from '../../../node/extensions/bank-files/formats/camt.ts'
+import type { Counts } from '../../../node/extensions/bank-files/imports.ts'
+import type { WireOperations } from '../../../node/extensions/bank-files/operations.ts'
 import {
   byAge,
   copyName,
@@ -14,11 +15,10 @@ import {
   sumOf,
   type Wire,
   wireLimits,
-} from '../../../node/bank/wires/wire.ts'
-import { groupBy } from '../../../node/common/runtime/lists.ts'
+} from '../../../node/extensions/bank-files/wire.ts'
+import { groupBy } from '../../../node/platform/runtime/lists.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import type { Output } from '../../terminal/output.ts'
-import type { Statement } from './camt.ts'
 
 /** The pages of one statement, of which each begins with the closing balance of the one before. */
 export type Pages = readonly Statement[]

@@ -1,11 +1,17 @@
 // `bank assign|send-back|cancel-payout`. After each decision, the command writes all of them to a file outside the store.
 // A restore books that file again, and a file that has more than the store exposes an old copy.
-import type { BooksOperations } from '../../../node/bank/api/operations.ts'
+
 import { type BankHome, openBankHome } from '../../../node/bank/home.ts'
-import type { WireOperations } from '../../../node/bank/wires/operations.ts'
-import { type Decision, decisionActions, isSameChoice, PayoutIds, wireLimits } from '../../../node/bank/wires/wire.ts'
-import { readJson, statOf } from '../../../node/common/runtime/files.ts'
-import { underWay } from '../../../node/common/runtime/interrupt.ts'
+import type { WireOperations } from '../../../node/extensions/bank-files/operations.ts'
+import {
+  type Decision,
+  decisionActions,
+  isSameChoice,
+  PayoutIds,
+  wireLimits,
+} from '../../../node/extensions/bank-files/wire.ts'
+import { readJson, statOf } from '../../../node/platform/runtime/files.ts'
+import { underWay } from '../../../node/platform/runtime/interrupt.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { FieldReader } from '../../../proto/field-reader.ts'
 import { paymentReferencesIn } from '../../../proto/joining/payment-reference.ts'
@@ -15,6 +21,7 @@ import { outputFile, writePrivateOutput } from '../../terminal/output-paths.ts'
 import { accountOf } from '../arguments.ts'
 import { withBooks } from '../lazy.ts'
 import { moneyIn } from '../money.ts'
+import type { BooksOperations } from '../operations.ts'
 
 export interface DecisionOptions {
   readonly decisions: string

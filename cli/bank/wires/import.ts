@@ -5,24 +5,24 @@
 // - `conflict`: `gap` if the statement opens with no balance that the bank knows, or lacks pages; `older` if the file
 //   contradicts booked days; `interrupted` if it does not fit after an unfinished import; `gap_in_numbers`.
 import { type BankHome, openBankHome } from '../../../node/bank/home.ts'
-import type { WireOperations } from '../../../node/bank/wires/operations.ts'
-import type { StoredGap } from '../../../node/bank/wires/store.ts'
-import { type Batch, type Gap, realAccountOf } from '../../../node/bank/wires/wire.ts'
-import { currencyIn } from '../../../node/common/party/currency-note.ts'
-import { underWay } from '../../../node/common/runtime/interrupt.ts'
+import { checkFaultless, readStatements, type Statement } from '../../../node/extensions/bank-files/formats/camt.ts'
+import { painKind, readPain } from '../../../node/extensions/bank-files/formats/pain.ts'
+import { startOf } from '../../../node/extensions/bank-files/formats/xml.ts'
+import type { WireOperations } from '../../../node/extensions/bank-files/operations.ts'
+import type { StoredGap } from '../../../node/extensions/bank-files/store.ts'
+import { type Batch, type Gap, realAccountOf } from '../../../node/extensions/bank-files/wire.ts'
+import { currencyIn } from '../../../node/party/currency-note.ts'
+import { underWay } from '../../../node/platform/runtime/interrupt.ts'
 import { MupibError } from '../../../proto/errors.ts'
-import { printableLine, shortened } from '../../../proto/formatting.ts'
+import { counted, printableLine, shortened } from '../../../proto/formatting.ts'
 import { type Currency, formatAmount, parseCurrency } from '../../../proto/money.ts'
 import { type Output, pairs, table } from '../../terminal/output.ts'
 import { withBooks } from '../lazy.ts'
 import { unconfirmedText } from '../money.ts'
 import { type Booked, Booker, type Misfit, pagesOf } from './booker.ts'
-import { checkFaultless, readStatements, type Statement } from './camt.ts'
 import { type KeptDecisions, keepDecisions, readDecisions, record } from './decisions.ts'
-import { painKind, readPain } from './pain.ts'
 import { bookNoted, type Restored, restore, stoppedAt } from './restore.ts'
 import { partsText } from './unmatched.ts'
-import { startOf } from './xml.ts'
 
 export interface ImportOptions {
   readonly dryRun?: boolean
@@ -47,7 +47,10 @@ function statementText({ isNotification, head, wires, credits, debits, notBooked
     ['credits', money(credits)],
     ['debits', money(debits)],
     ['closing balance', isNotification ? undefined : `${money(head.closing)} on ${head.closingDate}`],
-    ['not booked yet', notBooked > 0 ? `${notBooked} entries, which are left out` : undefined],
+    [
+      'not booked yet',
+      notBooked > 0 ? `${counted(notBooked, 'entry, which is', 'entries, which are')} left out` : undefined,
+    ],
   ])
   const entries = table(
     wires,
@@ -110,7 +113,7 @@ function ownStatements(output: Output, file: string, iban: string, currency: Cur
     )
   checkFaultless(file, own)
   if (own.length < all.length)
-    output.progress(`${file}: left out ${all.length - own.length} statements of other accounts`)
+    output.progress(`${file}: left out ${counted(all.length - own.length, 'statement')} of other accounts`)
   return own
 }
 
@@ -189,7 +192,7 @@ async function pendingAgainOf(bank: WireOperations, gaps: readonly StoredGap[]):
 }
 
 const pendingAgainText = ({ length }: readonly string[]): string =>
-  `${length} payouts that you had set against a gap are pending again. Do not cancel them: "mupib bank assign ID --against BATCH" with their debit, or with the gap if that is still missing`
+  `${counted(length, 'payout')} that you had set against a gap are pending again. Do not cancel them: "mupib bank assign ID --against BATCH" with their debit, or with the gap if that is still missing`
 
 type Books = Parameters<Parameters<typeof withBooks>[2]>[0]
 
@@ -268,7 +271,7 @@ export async function importFiles(output: Output, names: readonly string[], opti
       // The decisions of a restore have settled wires since they were counted.
       const waits = restored ? '' : `, of which ${waiting} wait`
       const rest = left > 0 ? `, and ${left} that are left for the statement, because its day had not ended` : ''
-      const what = repeated ? 'has nothing new' : `has ${booked} entries booked${waits}${rest}`
+      const what = repeated ? 'has nothing new' : `has ${counted(booked, 'entry', 'entries')} booked${waits}${rest}`
       return `statement ${id} ${what}; closing balance ${formatAmount(closingBalance, currency)} on ${date}`
     })
     if (details)
@@ -278,7 +281,9 @@ export async function importFiles(output: Output, names: readonly string[], opti
         `recorded ${id} from ${from} to ${to}, over ${formatAmount(amount, currency)}; import its statements whenever you get them`,
       )
     if (restored && restored.batches + restored.decisions > 0)
-      lines.push(`booked ${restored.batches} batches and ${restored.decisions} decisions that the store lacked`)
+      lines.push(
+        `booked ${counted(restored.batches, 'batch', 'batches')} and ${counted(restored.decisions, 'decision')} that the store lacked`,
+      )
     for (const cause of restored?.skipped ?? []) lines.push(`skipped what is missing in ${cause}`)
     for (const cause of restored?.leftOut ?? []) lines.push(`left out ${cause}`)
     for (const credit of unconfirmed) lines.push(unconfirmedText(credit, formatAmount(credit.amount, currency)))

@@ -1,7 +1,7 @@
 // Imports that stop halfway, and what the operator imports next.
 import { expect, it } from 'vitest'
-import { importPart } from '../../../node/bank/wires/imports.ts'
-import { readStatements } from './camt.ts'
+import { readStatements } from '../../../node/extensions/bank-files/formats/camt.ts'
+import { importPart } from '../../../node/extensions/bank-files/imports.ts'
 import { withFiles } from './testing/files.ts'
 import { asReport } from './testing/statements.ts'
 

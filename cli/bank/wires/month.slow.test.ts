@@ -2,13 +2,14 @@
 import * as fs from 'node:fs'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { Random } from '../../../consensus/random.ts'
+import { isThorough } from '../../../node/testing/thorough.ts'
 import { seedsIn } from './testing/histories.ts'
 import { inMemory } from './testing/in-memory.ts'
 import { Operator } from './testing/operator.ts'
 import { RealBank } from './testing/real-bank.ts'
 import { bankWithRealAccount } from './testing/world.ts'
 
-const seeds = seedsIn(process.env.MONTH_SEEDS ?? '1-5,17,29,48,1026')
+const seeds = seedsIn(process.env.MONTH_SEEDS ?? (isThorough ? '1-5,17,29,48,1026' : '3,17,29'))
 
 const ibans = {
   alice: 'DE02120300000000202051',

@@ -1,6 +1,6 @@
 // What the details of many sums cost.
 import { expect, it, onTestFinished, vi } from 'vitest'
-import { WireStore } from '../../../node/bank/wires/store.ts'
+import { WireStore } from '../../../node/extensions/bank-files/store.ts'
 import { withFiles } from './testing/files.ts'
 import { asNotification } from './testing/statements.ts'
 

@@ -1,8 +1,8 @@
 import * as fs from 'node:fs'
 import { expect, it, onTestFinished, vi } from 'vitest'
-import { bookBatch, setPayee } from '../../../node/bank/wires/payouts.ts'
-import { planBatch } from '../../../node/bank/wires/plan.ts'
-import { painOf, readPain } from './pain.ts'
+import { painOf, readPain } from '../../../node/extensions/bank-files/formats/pain.ts'
+import { bookBatch, setPayee } from '../../../node/extensions/bank-files/payouts.ts'
+import { planBatch } from '../../../node/extensions/bank-files/plan.ts'
 import { bankIban, senderIban } from './testing/statements.ts'
 import { bankWithRealAccount, payeeIban } from './testing/world.ts'
 

@@ -16,7 +16,7 @@ it('BW19: a report credits early, says what it leaves for the statement, and mov
   await cli('import', day(10, 0, []))
   const entries = [to('alice', 5), { amount: 3 }, { amount: -1 }, to('kiosk', 2), to('kiosk', -2, { isReversal: true })]
   const { output } = await attempt('import', report(11, 0, entries), '--no-json')
-  expect(output).toContain('has 1 entries booked, of which 0 wait, and 4 that are left for the statement')
+  expect(output).toContain('has 1 entry booked, of which 0 wait, and 4 that are left for the statement')
   await cli('import', report(11, 0, [...entries, to('alice', 5)]))
   expect(await state()).toEqual([{ alice: 10 }, []])
   expect((await books()).realAccount).toMatchObject({ closingBalance: '0', surplus: '0', steps: { early: '-10' } })

@@ -1,11 +1,17 @@
 // Books kept statements, batches and decisions on an old copy of the store, in the order in which the lost store had them.
 import type { MissingRow } from '../../../node/bank/recovery/missing.ts'
-import type { WireOperations } from '../../../node/bank/wires/operations.ts'
-import { type Batch, copyName, type Decision, fingerprintOf, statementName } from '../../../node/bank/wires/wire.ts'
-import { groupBy } from '../../../node/common/runtime/lists.ts'
+import type { Statement } from '../../../node/extensions/bank-files/formats/camt.ts'
+import type { WireOperations } from '../../../node/extensions/bank-files/operations.ts'
+import {
+  type Batch,
+  copyName,
+  type Decision,
+  fingerprintOf,
+  statementName,
+} from '../../../node/extensions/bank-files/wire.ts'
+import { groupBy } from '../../../node/platform/runtime/lists.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import type { Booker, Leniency, Pages } from './booker.ts'
-import type { Statement } from './camt.ts'
 import type { KeptDecisions } from './decisions.ts'
 
 export interface Kept extends KeptDecisions {

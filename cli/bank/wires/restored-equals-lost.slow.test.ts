@@ -5,9 +5,10 @@ import { parse } from 'csv-parse/sync'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { Random } from '../../../consensus/random.ts'
 import { openAccount } from '../../../node/bank/accounts/opening.ts'
-import { Enrolments } from '../../../node/bank/joining/enrolments.ts'
+import { Enrolments } from '../../../node/extensions/joining/enrolments.ts'
 import { identify } from '../../../node/testing/parties/bank.ts'
 import { userKey } from '../../../node/testing/parties/homes.ts'
+import { isThorough } from '../../../node/testing/thorough.ts'
 import { toHex } from '../../../proto/bytes.ts'
 import { nameOfKey } from '../../../proto/joining/payment-reference.ts'
 import { Downloads } from './testing/downloads.ts'
@@ -15,7 +16,7 @@ import { seedsIn } from './testing/histories.ts'
 import { inMemory, recoverFrom } from './testing/in-memory.ts'
 import { bankWithRealAccount, payeeIban } from './testing/world.ts'
 
-const seeds = seedsIn(process.env.EQUAL_SEEDS ?? '1-10,175,179,208,1975')
+const seeds = seedsIn(process.env.EQUAL_SEEDS ?? `${isThorough ? '1-10' : '1-2'},175,179,208,1975`)
 const [dayMs, days] = [86_400_000, 6]
 const customers = ['alice', 'kiosk', 'shop']
 

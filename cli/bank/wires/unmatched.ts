@@ -1,7 +1,7 @@
 // `bank unmatched`: the wires that wait and what to do about each, or all wires and how each was booked.
-import type { Explained } from '../../../node/bank/wires/explanations.ts'
-import type { WaitReason } from '../../../node/bank/wires/store.ts'
-import { type Wire, wireLimits } from '../../../node/bank/wires/wire.ts'
+import type { Explained } from '../../../node/extensions/bank-files/explanations.ts'
+import type { WaitReason } from '../../../node/extensions/bank-files/store.ts'
+import { type Wire, wireLimits } from '../../../node/extensions/bank-files/wire.ts'
 import { printableLine, shortened } from '../../../proto/formatting.ts'
 import { type Column, type Output, table } from '../../terminal/output.ts'
 import { withBooks } from '../lazy.ts'

@@ -112,7 +112,15 @@ function App({ extras }: { extras: PageExtras }) {
       </header>
       <main>
         {problem && <Problem of={problem} />}
-        {summary && <p class={`summary ${summary.isWell ? '' : 'problem'}`}>{summary.text}</p>}
+        {summary && <p class={`summary ${summary.style}`}>{summary.text}</p>}
+        {now && now.locked.length > 0 && (
+          <p class="problem unknown">
+            Blocks, tokens and events need the secret of {now.locked.join(', ')}.
+            <span class="hint">
+              Put the text of metrics.token into MUPIB_METRICS_TOKEN, and start the console again.
+            </span>
+          </p>
+        )}
         {now && viewOf(path, now, extras)}
       </main>
     </>

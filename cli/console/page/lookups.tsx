@@ -2,18 +2,45 @@
 import type { ComponentChildren } from 'preact'
 import { toHex } from '../../../proto/bytes.ts'
 import { MupibError } from '../../../proto/errors.ts'
+import { counted } from '../../../proto/formatting.ts'
 import { formatAmount } from '../../../proto/money.ts'
 import { hasSerial, placeOf, serialText } from '../../../proto/payment/serial.ts'
-import type { ProvedAnswer } from '../../../proto/proof.ts'
+import type { ProvedBlock } from '../../../proto/proof.ts'
 import { parseSerial } from '../../../proto/serial.ts'
-import type { TokenVerdict } from '../../../proto/verdict.ts'
+import type { RecordVerdict, TokenVerdict } from '../../../proto/verdict.ts'
 import type { TokenHistory } from '../../token/show.ts'
 import type { Gathered, Now, Purchase } from '../api.ts'
 import { api } from './client.ts'
 import { PurchaseTable } from './network.tsx'
-import { Answered, Card, count, Facts, Gaps, Hex, Table, time, useAnswer } from './parts.tsx'
-import { Proof } from './proof.tsx'
-import { type Trusted, trusted, type Verified, verifiedBlock, verifiedRecord } from './verify.ts'
+import { Answered, Badge, Card, count, Facts, Gaps, Hex, Table, time, useAnswer } from './parts.tsx'
+import { RecordLink, Spread } from './spread.tsx'
+import { type ShownRecord, type Trusted, trusted, type Verified, verifiedBlock, verifiedRecord } from './verify.ts'
+
+/** Says of something that the page shows whether it was certified, by whom, and who says otherwise. */
+function Proof({ by: { epochs }, of: { value, witnesses } }: { by: Trusted; of: Verified<ProvedBlock> }) {
+  const { epoch, signers } = value
+  const names = signers.map(signer => epochs.at(epoch)!.validators[signer]!.name).join(', ')
+  const hasEnded = epochs.hasEnded(epoch)
+  return (
+    <div class="proof">
+      <p>
+        <Badge kind={hasEnded ? 'unknown' : 'pass'}>verified in this browser</Badge> certified by {names} in epoch{' '}
+        {epoch}
+        {hasEnded && ', which has ended: whoever has collected its keys could have forged this'}
+      </p>
+      {witnesses
+        .filter(({ says }) => says !== 'agrees')
+        .map(({ name, says, why }) => (
+          <p key={name}>
+            <Badge
+              kind={says === 'lies' ? 'fail' : 'unknown'}
+            >{`${name} ${says === 'lies' ? 'shows something that nobody certified' : 'does not show it'}`}</Badge>{' '}
+            {why}
+          </p>
+        ))}
+    </div>
+  )
+}
 
 function TokenBadge({ by, token }: { by: Trusted; token: TokenVerdict }) {
   const serial = serialText(by.members, token.bank, token.publication, token.index)
@@ -29,7 +56,7 @@ function TokenBadge({ by, token }: { by: Trusted; token: TokenVerdict }) {
   )
 }
 
-type Record = { readonly by: Trusted; readonly record: Verified<ProvedAnswer> }
+type Record = { readonly by: Trusted; readonly record: Verified<ShownRecord> }
 
 /** A standby may be an archive, which has what the validators have pruned. */
 const nodesOf = ({ validators, others }: Now): string[] => [...validators, ...others].map(({ name }) => name)
@@ -58,16 +85,38 @@ const Payments = ({ by, record: { value }, only }: Record & { only?: string }) =
   />
 )
 
-export function RecordView({ now, digest }: { now: Now; digest: string }) {
+/** The records of a block, or the token blocks of a batch. */
+const Records = ({ by, of }: { by: Trusted; of: readonly RecordVerdict[] }) => (
+  <Table
+    head={['record', 'kind', 'signed by', 'holds', 'refused']}
+    rows={of.map(({ record, kind, signer, transactions: held, refusal }) => [
+      <RecordLink key="" digest={record} />,
+      kind,
+      by.members.ofCertificate(signer)?.name ?? <Hex of={signer} />,
+      held === 0 ? '' : counted(count(held), kind === 'tokenBatch' ? 'token block' : 'payment'),
+      refusal ?? '',
+    ])}
+  />
+)
+
+/** A record that is not decided yet has no verdict to show, but may have spread already. */
+export const RecordView = ({ now, digest }: { now: Now; digest: string }) => (
+  <>
+    <DecidedRecord now={now} digest={digest} />
+    <Spread record={digest} of="it" />
+  </>
+)
+
+function DecidedRecord({ now, digest }: { now: Now; digest: string }) {
   const answer = useAnswer(() => recordOf(now, digest), [digest])
   return (
     <Answered answer={answer}>
       {({ by, record }) => {
-        const { verdict, height, transactions } = record.value
+        const { verdict, height, transactions, batch, blocks } = record.value
         const { kind, number, signer, refusal, user } = verdict
         return (
           <Card
-            title={`Record ${number} of ${by.members.ofCertificate(signer)?.name ?? 'the authority or a later member'}`}
+            title={`${kind === 'tokenBatch' ? 'Batch' : `Record ${number}`} of ${by.members.ofCertificate(signer)?.name ?? 'the authority or a later member'}`}
             note={kind}
           >
             <Proof by={by} of={record} />
@@ -80,6 +129,7 @@ export function RecordView({ now, digest }: { now: Now; digest: string }) {
                     {count(height)}
                   </a>,
                 ],
+                ['batch', batch && <RecordLink digest={batch} />],
                 ['refused', refusal],
                 [
                   'user',
@@ -93,6 +143,7 @@ export function RecordView({ now, digest }: { now: Now; digest: string }) {
               ]}
             />
             {transactions.length > 0 && <Payments by={by} record={record} />}
+            {blocks.length > 0 && <Records by={by} of={blocks} />}
           </Card>
         )
       }}
@@ -114,20 +165,7 @@ export function BlockView({ now, height }: { now: Now; height: number }) {
           <Proof by={by} of={block} />
           <Facts of={[['digest', <code key="">{value.block}</code>]]} />
           {value.records.length === 0 && <p class="note">No records: a block that shows that the network is alive.</p>}
-          {value.records.length > 0 && (
-            <Table
-              head={['record', 'kind', 'signed by', 'payments', 'refused']}
-              rows={value.records.map(({ record, kind, signer, transactions, refusal }) => [
-                <a key="" href={`/records/${record}`}>
-                  <Hex of={record} />
-                </a>,
-                kind,
-                by.members.ofCertificate(signer)?.name ?? <Hex of={signer} />,
-                transactions,
-                refusal ?? '',
-              ])}
-            />
-          )}
+          {value.records.length > 0 && <Records by={by} of={value.records} />}
         </Card>
       )}
     </Answered>
@@ -216,18 +254,24 @@ export function TokenView({ now, serial }: { now: Now; serial: string }) {
             token.state === 'expired' ? time(token.expiry) : 'the validators asked know of no use; that has no proof',
           ])
         return (
-          <Card title={`Token ${serial}`} note={isPaid ? 'paid, not decided yet' : token.state}>
-            <Gaps of={uses.gaps} />
-            <ol class="steps">
-              {steps.map(([what, words], at) => (
-                <li key={at}>
-                  <strong>{what}</strong> {words}
-                </li>
-              ))}
-            </ol>
-            {decided && <Proof by={decided.by} of={decided.record} />}
-            {decided && consumed && <Payments {...decided} only={consumed.payload} />}
-          </Card>
+          <>
+            <Card title={`Token ${serial}`} note={isPaid ? 'paid, not decided yet' : token.state}>
+              <Gaps of={uses.gaps} />
+              <ol class="steps">
+                {steps.map(([what, words], at) => (
+                  <li key={at}>
+                    <strong>{what}</strong> {words}
+                  </li>
+                ))}
+              </ol>
+              {decided && <Proof by={decided.by} of={decided.record} />}
+              {decided && consumed && <Payments {...decided} only={consumed.payload} />}
+            </Card>
+            <Spread record={`${token.bank}-${parseSerial(serial).publication}`} of="its publication" />
+            {consumed && (
+              <Spread record={consumed.record} of={consumed.user === undefined ? 'its return' : 'its token block'} />
+            )}
+          </>
         )
       }}
     </Answered>
@@ -242,30 +286,36 @@ export function PaymentView({ now, digest }: { now: Now; digest: string }) {
   return (
     <Answered answer={answer}>
       {({ purchase, decided }) => (
-        <Card title={`${purchase.user} bought ${purchase.item} from ${purchase.vendor}`} note={time(purchase.takenAt)}>
-          <PurchaseTable purchases={[purchase]} now={now} />
-          {decided ? (
-            <>
-              <Proof by={decided.by} of={decided.record} />
-              <Payments {...decided} only={digest} />
-            </>
-          ) : (
-            <>
-              <p class="note">
-                {['approved', 'pending'].includes(purchase.answer)
-                  ? "The ledger has not decided it yet: it waits until the user's block is full, or the auditor sends it."
-                  : 'The auditor has not taken it, so it does not go to the ledger.'}
-              </p>
-              <p class="tokens">
-                {purchase.serials.map(serial => (
-                  <a key={serial} class="badge unknown" href={`/tokens/${serial}`}>
-                    {serial}
-                  </a>
-                ))}
-              </p>
-            </>
-          )}
-        </Card>
+        <>
+          <Card
+            title={`${purchase.user} bought ${purchase.item} from ${purchase.vendor}`}
+            note={time(purchase.takenAt)}
+          >
+            <PurchaseTable purchases={[purchase]} now={now} />
+            {decided ? (
+              <>
+                <Proof by={decided.by} of={decided.record} />
+                <Payments {...decided} only={digest} />
+              </>
+            ) : (
+              <>
+                <p class="note">
+                  {['approved', 'pending'].includes(purchase.answer)
+                    ? "The ledger has not decided it yet: it waits until the user's block is full, or the auditor sends it."
+                    : 'The auditor has not taken it, so it does not go to the ledger.'}
+                </p>
+                <p class="tokens">
+                  {purchase.serials.map(serial => (
+                    <a key={serial} class="badge unknown" href={`/tokens/${serial}`}>
+                      {serial}
+                    </a>
+                  ))}
+                </p>
+              </>
+            )}
+          </Card>
+          {purchase.record && <Spread record={purchase.record} of="its token block" />}
+        </>
       )}
     </Answered>
   )

@@ -9,23 +9,23 @@ import { Chart, type Point } from './chart.tsx'
 import { Card, count, lasting, milliseconds, recordsText, tokenCount, verdicts } from './parts.tsx'
 import { bestInformed, Ring } from './ring.tsx'
 
-/** Summarizes the network's state in a sentence. */
-export function summaryOf({ validators, unwatched }: Now): { readonly isWell: boolean; readonly text: string } {
+/** Summarizes the network's state in a sentence. Its style is plain only while all watched validators vote. */
+export function summaryOf({ validators, unwatched }: Now): { readonly style: string; readonly text: string } {
   const voting = validators.filter(({ state }) => state === 'voting')
   const quorum = quorumOf(validators.length + unwatched)
-  const counted = `${voting.length} of ${validators.length}${unwatched > 0 ? ' watched' : ''} validators vote`
+  const votes = `${voting.length} of ${validators.length}${unwatched > 0 ? ' watched' : ''} validators vote`
   const others = validators.filter(({ state }) => state !== 'voting').map(({ name, state }) => `${name} is ${state}`)
   if (voting.length + unwatched >= quorum) {
     const leader = bestInformed(validators)?.leader
     const lead = leader ? `, ${leader} leads` : ''
     return {
-      isWell: true,
-      text: `${counted}${lead}${others.length > 0 && others.length < 5 ? `; ${others.join(', ')}` : ''}`,
+      style: others.length > 0 ? 'problem unknown' : '',
+      text: `${votes}${lead}${others.length > 0 && others.length < 5 ? `; ${others.join(', ')}` : ''}`,
     }
   }
   return {
-    isWell: false,
-    text: `Nothing can be decided: ${counted}, and ${quorum} are needed`,
+    style: 'problem',
+    text: `Nothing can be decided: ${votes}, and ${quorum} are needed`,
   }
 }
 

@@ -1,6 +1,7 @@
 // The console's views of users and vendors.
+import { counted } from '../../../proto/formatting.ts'
 import { formatAmount } from '../../../proto/money.ts'
-import type { Gathered, Now } from '../api.ts'
+import type { Gathered, Now, Purchase } from '../api.ts'
 import { Chart, type Point } from './chart.tsx'
 import { api } from './client.ts'
 import { PurchaseTable } from './network.tsx'
@@ -119,11 +120,14 @@ export function UserView({ now, name }: { now: Now; name: string }) {
                   ['trust', trust],
                   [
                     'may spend before the ledger is asked (W)',
-                    blockSize === 0 ? 'nothing: blocked' : `${blockSize} of at first ${w0} tokens, ${model} model`,
+                    blockSize === 0
+                      ? 'nothing: blocked'
+                      : `${blockSize} of at first ${counted(w0, 'token')}, ${model} model`,
                   ],
                   [
                     'not verified yet',
-                    risk && `${risk.exposure.tokens} tokens, worth ${formatAmount(risk.exposure.amount, now.currency)}`,
+                    risk &&
+                      `${counted(risk.exposure.tokens, 'token')}, worth ${formatAmount(risk.exposure.amount, now.currency)}`,
                   ],
                 ]}
               />
@@ -189,6 +193,7 @@ interface Vendor {
 
 export function VendorView({ now, name }: { now: Now; name: string }) {
   const answer = useAnswer(() => api<Gathered<Vendor>>(`/vendors/${encodeURIComponent(name)}`), [name])
+  const newest = useAnswer(() => api<Gathered<Purchase>>(`/purchases?vendor=${encodeURIComponent(name)}`), [name], true)
   return (
     <Answered answer={answer}>
       {({ rows, gaps }) => (
@@ -200,13 +205,16 @@ export function VendorView({ now, name }: { now: Now; name: string }) {
               rows={rows.map(({ auditor, key, payments, worth, due, paid, open }) => [
                 auditor,
                 <Hex key="" of={key} />,
-                `${count(payments)} payments, worth ${formatAmount(worth, now.currency)}`,
+                `${counted(count(payments), 'payment')}, worth ${formatAmount(worth, now.currency)}`,
                 ...[due, paid, open].map(amount => formatAmount(amount, now.currency)),
               ])}
             />
           </Card>
           <Card title="Newest purchases">
-            <PurchaseTable purchases={now.purchases.filter(({ vendor: of }) => of === name)} now={now} />
+            <Gaps of={newest.value?.gaps ?? []} />
+            <Answered answer={newest}>
+              {({ rows: all }) => <PurchaseTable purchases={all.toSorted((a, b) => b.takenAt - a.takenAt)} now={now} />}
+            </Answered>
           </Card>
         </>
       )}

@@ -1,6 +1,7 @@
 // Small parts that all views use.
 import type { ComponentChildren } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
+import { counted } from '../../../proto/formatting.ts'
 import type { Tokens } from '../api.ts'
 import { isUnanswered, type Refusal } from './client.ts'
 
@@ -46,19 +47,20 @@ export interface Answer<T> {
   readonly error?: Refusal
 }
 
-/** What a promise gives, asked for again whenever one of `inputs` changes, and until somebody answers. */
-export function useAnswer<T>(ask: () => Promise<T>, inputs: readonly unknown[]): Answer<T> {
+/** What a promise gives, asked for again whenever one of `inputs` changes, and until somebody answers; on and on if it `isLive`. */
+export function useAnswer<T>(ask: () => Promise<T>, inputs: readonly unknown[], isLive = false): Answer<T> {
   const [answer, setAnswer] = useState<Answer<T>>({})
   useEffect(() => {
     let isWanted = true
     setAnswer({})
+    const show = (next: Answer<T>): void => {
+      if (isWanted) setAnswer(next)
+      if (isLive || (next.error && isUnanswered(next.error))) setTimeout(() => isWanted && attempt(), againMs)
+    }
     const attempt = (): void =>
       void ask().then(
-        value => isWanted && setAnswer({ value }),
-        error => {
-          if (isWanted) setAnswer({ error })
-          if (isUnanswered(error)) setTimeout(() => isWanted && attempt(), againMs)
-        },
+        value => show({ value }),
+        error => show({ error }),
       )
     attempt()
     return () => {
@@ -88,10 +90,15 @@ export function lasting(ms: number): string {
   return seconds < 7_200 ? `${Math.floor(seconds / 60)} min` : `${Math.floor(seconds / 3_600)} h`
 }
 
-/** A digest or key in short; whole where it is copied from or pointed at. */
-export const Hex = ({ of }: { of: string }) => (
-  <code title={of}>{of.length > 20 ? `${of.slice(0, 10)}…${of.slice(-4)}` : of}</code>
-)
+/** The digests and keys that this tab has shown, by their short forms. Validators find only whole ones. */
+export const shownInShort = new Map<string, string>()
+
+/** A digest or key in short; whole where it is pointed at. */
+export function Hex({ of }: { of: string }) {
+  const short = of.length > 20 ? `${of.slice(0, 10)}…${of.slice(-4)}` : of
+  shownInShort.set(short, of)
+  return <code title={of}>{short}</code>
+}
 
 export const Problem = ({ of }: { of: Refusal }) => (
   <p class="problem">
@@ -176,7 +183,7 @@ export function Answered<T>({ answer, children }: { answer: Answer<T>; children:
 }
 
 /** Says how many records a block holds. */
-export const recordsText = (count: number): string => ['empty', '1 record'][count] ?? `${count} records`
+export const recordsText = (count: number): string => (count === 0 ? 'empty' : counted(count, 'record'))
 
 /** Says why a list may be incomplete. */
 export const Gaps = ({ of }: { of: readonly string[] }) => of.length > 0 && <p class="problem">{of.join('; ')}</p>

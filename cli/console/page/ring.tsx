@@ -12,7 +12,7 @@ const colours: Readonly<Record<string, string>> = {
   starting: 'starting',
   suspended: 'suspended',
   halted: 'refuses',
-  stalled: 'paused',
+  stalled: 'stalled',
   paused: 'paused',
   silent: 'paused',
 }
@@ -67,7 +67,7 @@ export function Ring({ validators, regions, chosen, onChoose }: Props) {
         }),
       )}
       {places.map(({ name, region, state, reason, height, x, y }) => {
-        const hasVoted = best?.voted?.includes(name) ?? false
+        const hasVoted = state === 'voting' && best?.voted?.includes(name)
         const words = [name, region, state, best?.leader === name && 'leads', hasVoted && 'has voted', reason].filter(
           Boolean,
         )
@@ -102,7 +102,7 @@ export function Ring({ validators, regions, chosen, onChoose }: Props) {
             </text>
             {!isDense && (
               <text class="below" x={x} y={y + radius + 20}>
-                {height === undefined ? state : height}
+                {state === 'voting' ? height : state}
               </text>
             )}
             {!isDense && region && (

@@ -1,9 +1,9 @@
 // The search field: finds out what somebody means by a number, a serial, a digest or a name.
 import { useState } from 'preact/hooks'
 import type { EvidenceItem } from '../../evidence/evidence.ts'
-import type { Gathered, Now } from '../api.ts'
+import type { Gathered, Now, Purchase } from '../api.ts'
 import { api, isUnanswered, type Refusal } from './client.ts'
-import { go } from './parts.tsx'
+import { go, shownInShort } from './parts.tsx'
 import { verifiedBlock } from './verify.ts'
 
 /** Returns the address of a view, if the text means something there. Throws `Refusal`. */
@@ -17,21 +17,28 @@ const viewIf =
     return rows?.length === 0 ? undefined : view
   }
 
-/** Finds evidence by the start of its id, or by the short form that pages print, such as `0123456789…abcd`. */
-const evidenceAs =
-  (text: string): Meaning =>
-  async () => {
-    const [, start, end = ''] = /^([0-9a-f]{4,64})(?:(?:…|\.\.\.)([0-9a-f]*))?$/.exec(text) ?? []
-    if (start === undefined) return undefined
-    const { rows } = await api<Gathered<EvidenceItem>>('/evidence')
-    const [one, other] = rows.filter(({ id }) => id.startsWith(start) && id.endsWith(end))
+/** Finds evidence and payments by the start of an id, or by the short form that pages print, such as `0123456789…abcd`. */
+function shortMeanings(text: string): Meaning[] {
+  const [, start, end = ''] = /^([0-9a-f]{4,64})(?:(?:…|\.\.\.)([0-9a-f]*))?$/.exec(text) ?? []
+  if (start === undefined) return []
+  const fits = (id: string): boolean => id.startsWith(start) && id.endsWith(end)
+  const evidence: Meaning = async () => {
+    const [one, other] = (await api<Gathered<EvidenceItem>>('/evidence')).rows.filter(({ id }) => fits(id))
     return other ? '/evidence' : one && `/evidence/${one.id}`
   }
+  const payment: Meaning = async () => {
+    const { rows } = await api<Gathered<Purchase>>(`/purchases?begins=${start}`)
+    const [one, other] = new Set(rows.map(({ digest }) => digest).filter(fits))
+    return one && !other ? `/payments/${one}` : undefined
+  }
+  // Fewer digits would often fit a payment by chance.
+  return start.length >= 10 && start.length < 64 ? [evidence, payment] : [evidence]
+}
 
 /** Returns what the text may mean, the likeliest first. */
 function meanings(text: string, { validators }: Now): Meaning[] {
   const name = encodeURIComponent(text)
-  const others = [viewIf(`/users/${name}`), viewIf(`/vendors/${name}`), evidenceAs(text)]
+  const others = [viewIf(`/users/${name}`), viewIf(`/vendors/${name}`), ...shortMeanings(text)]
   if (/^[\d,]{1,20}$/.test(text)) {
     const height = Number(text.replaceAll(',', ''))
     const block = viewIf(`/blocks/${height}`, '/genesis')
@@ -56,7 +63,8 @@ export function Search({ now }: { now: Now }) {
     event.preventDefault()
     const field = (event.target as HTMLFormElement).elements.namedItem('what') as HTMLInputElement
     let unasked: Refusal | undefined
-    for (const meaning of meanings(field.value.trim(), now))
+    const text = field.value.trim()
+    for (const meaning of meanings(shownInShort.get(text.replace('...', '…')) ?? text, now))
       try {
         const view = await meaning()
         if (view === undefined) continue

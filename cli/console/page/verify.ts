@@ -9,8 +9,15 @@ import type { VerifiedEvidence } from '../../../proto/evidence/kinds.ts'
 import { verifyEvidence } from '../../../proto/evidence/verify.ts'
 import { parseGenesis } from '../../../proto/genesis.ts'
 import { Members } from '../../../proto/payment/members.ts'
-import { answerFromJson, type ProvedAnswer, type ProvedBlock, verifyAnswer, verifyBlock } from '../../../proto/proof.ts'
-import type { RecordVerdict } from '../../../proto/verdict.ts'
+import {
+  answerFromJson,
+  blockFromJson,
+  type ProvedAnswer,
+  type ProvedBlock,
+  verifyAnswer,
+  verifyBlock,
+} from '../../../proto/proof.ts'
+import { decodeRecordVerdict, type RecordVerdict } from '../../../proto/verdict.ts'
 import { api, Refusal } from './client.ts'
 
 /** What a validator made of a question. */
@@ -75,13 +82,6 @@ export async function trusted(): Promise<Trusted> {
 
 type Shown = Record<string, unknown>
 
-const hexFields = (shown: Shown, fields: readonly string[]): Shown =>
-  Object.fromEntries(
-    Object.entries(shown).map(([field, value]) => [field, fields.includes(field) ? fromHex(String(value)) : value]),
-  )
-
-const allFromHex = (value: unknown): Uint8Array[] => (value as string[]).map(fromHex)
-
 async function ask<T extends ProvedBlock>(
   validators: readonly string[],
   path: string,
@@ -122,12 +122,21 @@ function isAsked(holds: boolean): void {
   if (!holds) throw new MupibError('bad_proof', 'a certified answer to another question')
 }
 
+export interface ShownRecord extends ProvedAnswer {
+  /** The digest of the batch in which a token block came. */
+  readonly batch: string | undefined
+  /** What a batch has had decided about its token blocks. */
+  readonly blocks: readonly RecordVerdict[]
+}
+
 /** What was decided about a record. Throws `Refusal`, and `bad_proof` if no answer holds. */
-export const verifiedRecord = (validators: readonly string[], digest: string): Promise<Verified<ProvedAnswer>> =>
+export const verifiedRecord = (validators: readonly string[], digest: string): Promise<Verified<ShownRecord>> =>
   ask(validators, `/records/${digest}`, ({ proof }, { epochs }) => {
-    const proved = verifyAnswer(answerFromJson(proof), epochs.network, epochs, check)
+    const answer = answerFromJson(proof)
+    const proved = verifyAnswer(answer, epochs.network, epochs, check)
     isAsked(proved.digest === digest)
-    return proved
+    const blocks = proved.verdict.kind === 'tokenBatch' ? answer.transactionLeaves.map(decodeRecordVerdict) : []
+    return { ...proved, batch: answer.batch && decodeRecordVerdict(answer.batch.leaf).record, blocks }
   })
 
 export interface BlockAndRecords extends ProvedBlock {
@@ -137,8 +146,7 @@ export interface BlockAndRecords extends ProvedBlock {
 /** A block with what was decided about its records. Throws as `verifiedRecord`. */
 export const verifiedBlock = (validators: readonly string[], height: number): Promise<Verified<BlockAndRecords>> =>
   ask(validators, `/blocks/${height}`, (shown, { epochs }) => {
-    const answer = { ...hexFields(shown, ['header', 'finality']), recordLeaves: allFromHex(shown.recordLeaves) }
-    const proved = verifyBlock(answer as unknown as Parameters<typeof verifyBlock>[0], epochs.network, epochs, check)
+    const proved = verifyBlock(blockFromJson(shown), epochs.network, epochs, check)
     isAsked(proved.height === height)
     return proved
   })

@@ -1,7 +1,7 @@
 // The genesis file of 4c72fac. This folder reads what that release wrote, and is frozen: it never writes an old format,
 // and does not follow changes of today's. It calls today's code only where the fixture's tests would notice a change.
 
-import { readText } from '../../../node/common/runtime/files.ts'
+import { readText } from '../../../node/platform/runtime/files.ts'
 import { Writer } from '../../../proto/bytes.ts'
 import { type Digest, digestOf } from '../../../proto/crypto/hash.ts'
 import { defaultLimits, type Genesis, parseGenesis } from '../../../proto/genesis.ts'

@@ -1,8 +1,8 @@
 // Stores of 4c72fac. Opening a LevelDB changes its files, so only copies are opened.
 import { copyFileSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import type { Database } from '../../../node/common/storage/database.ts'
-import { openLevelDatabase } from '../../../node/common/storage/level-database.ts'
+import type { Database } from '../../../node/platform/storage/database.ts'
+import { openLevelDatabase } from '../../../node/platform/storage/level-database.ts'
 import { bytesOfHex, Reader } from '../../../proto/bytes.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import type { Json } from '../../../proto/formatting.ts'

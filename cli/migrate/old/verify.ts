@@ -1,15 +1,19 @@
 // `verify` for files of 4c72fac. Results have the fields and words that the release gave them.
 
-import { parseJsonFile, readBytes } from '../../../node/common/runtime/files.ts'
+import { parseJsonFile, readBytes } from '../../../node/platform/runtime/files.ts'
 import { digestOf } from '../../../proto/crypto/hash.ts'
 import { MupibError } from '../../../proto/errors.ts'
+import { createVerifier } from '../../../proto/evidence/verifier.ts'
+import { genesisHash } from '../../../proto/genesis.ts'
 import { type JsonField, parseStrictJson } from '../../../proto/json.ts'
-import { fail } from '../../../proto/proof.ts'
+import { certificateBytes } from '../../../proto/payment/certificate-text.ts'
+import { fail, proving } from '../../../proto/proof.ts'
 import { decodeText } from '../../../proto/text.ts'
 import { isoTime } from '../../../proto/time.ts'
 import { explain } from '../../../proto/trust/trust.ts'
 import type { Verified } from '../../../proto/verify/format.ts'
-import { verifyEvidence } from './evidence.ts'
+import { readForm } from '../../../proto/verify/format.ts'
+import { claims, type Finding } from './claims.ts'
 import { memberName, type OldGenesis, readOldGenesis } from './genesis.ts'
 import { proofBytes, readProof, verifyProof } from './proof.ts'
 import { type RecordVerdict, recordBody, type TokenVerdict } from './verdict.ts'
@@ -21,14 +25,14 @@ interface Checked {
 
 const verdictWords = { '11': 'valid', '01': 'altered', '10': 'a duplicate', '00': 'never published' } as const
 
-function tokenStatement(token: TokenVerdict & { readonly serial: string }): string {
+function tokenSentence(token: TokenVerdict & { readonly serial: string }): string {
   const reason = ['valid', 'altered'].includes(token.reason) ? '' : ` (${token.reason.replaceAll('_', ' ')})`
   const use = token.use === 'none' ? '' : `, ${token.use}`
   const charged = token.charged ? '; the user answers for it' : ''
   return `token ${token.serial} is ${verdictWords[token.verdict]}, verdict ${token.verdict}${reason}${use}${charged}`
 }
 
-function recordStatement({ kind, refusal, session }: RecordVerdict): string {
+function recordSentence({ kind, refusal, session }: RecordVerdict): string {
   if (refusal) return `the ledger refused this ${kind}: ${refusal}`
   if (!session) return `the ledger decided this ${kind}`
   const shares = `: ${session.paid} go to the vendor, ${session.returned} back to the client`
@@ -46,7 +50,7 @@ function checkProof(file: JsonField, old: OldGenesis): Checked {
     transaction && `payment ${transaction.payload}: ${valid} of ${transaction.tokens.length} tokens are valid`
   const { record: digest, ...rest } = record
   const result = {
-    statement: token ? tokenStatement(token) : (aboutPayment ?? recordStatement(record)),
+    statement: token ? tokenSentence(token) : (aboutPayment ?? recordSentence(record)),
     ...block,
     time: isoTime(time),
     record: { digest, ...rest },
@@ -95,6 +99,31 @@ function checkTrust(root: JsonField, old: OldGenesis): Checked {
   ] as const
   const result = { statement, user, auditor, terms, gamma, trust, blockSize, history }
   return { result, lines }
+}
+
+function readEvidence(root: JsonField) {
+  const given = root.value as Record<string, unknown>
+  const claim = claims.find(({ kind, parts }) => kind === given.kind && Object.keys(parts)[0]! in given)
+  if (!claim) return root.refuse('evidence of a known kind, with its parts')
+  const file = root.object(['format', 'network', 'kind', 'certificates', ...Object.keys(claim.parts)])
+  const network = file.network!.digest()
+  const certificates = file.certificates!.list(0, 8).map(field => certificateBytes(field.text(8_192)))
+  const parts = Object.entries(claim.parts).map(([name, read]) => [name, read(file[name]!, network)])
+  return { claim, network, certificates, parts: Object.fromEntries(parts) }
+}
+
+/** Returns what evidence proves. Throws `bad_input` if its form is wrong, `bad_proof` if it is not valid. */
+function verifyEvidence(root: JsonField, { genesis, network }: OldGenesis): Finding & { kind: string } {
+  if ((root.value as { kind?: unknown }).kind === 'number_reuse')
+    fail('validators name two records with one number by digest only: their word, not a proof')
+  const { claim, certificates, parts, ...file } = readForm(
+    () => proving('form', () => readEvidence(root)),
+    '',
+    'the evidence',
+  )
+  if (file.network !== network) fail('the evidence is of another network, or this is another genesis')
+  const verifier = { ...createVerifier(genesisHash(genesis), certificates, genesis), network }
+  return { kind: claim.kind, ...proving('evidence', () => claim.judge(verifier, parts)) }
 }
 
 function checkEvidence(file: JsonField, old: OldGenesis): Checked {

@@ -1,7 +1,8 @@
 // Gets this browser a key, a certificate and an account, as `mupib user join` does. The key is on disk before the bank
 // hears of it, and every step can be repeated.
-import { call } from '../../../node/common/http/client.ts'
-import { serviceNamed } from '../../../node/common/party/services.ts'
+
+import { serviceNamed } from '../../../node/party/services.ts'
+import { call } from '../../../node/platform/http/client.ts'
 import { toHex } from '../../../proto/bytes.ts'
 import { parseCertificate } from '../../../proto/certificates.ts'
 import { randomSeed, signingKeyFromSeed } from '../../../proto/crypto/keys.ts'

@@ -1,6 +1,7 @@
 // What the wallet's own page shows. Looking at it also finishes what closed browser tabs and an old copy have left open.
-import { silentMs } from '../../../node/common/http/client.ts'
-import { amountText } from '../../../node/common/party/currency.ts'
+
+import { amountText } from '../../../node/party/currency.ts'
+import { silentMs } from '../../../node/platform/http/client.ts'
 import { itemOfEntry, type PaymentEntry } from '../../../node/wallet/entries.ts'
 import { isPaid, worthOf } from '../../../node/wallet/rules.ts'
 import { dailyBudgetOf, endAllowance, spentAt, topUpOf } from './allowances.ts'

@@ -8,20 +8,20 @@
 // If the page is missing or fails, its price is set aside until the payment's deadline. The wallet talks only to its
 // bank, its auditor and the site that it pays.
 
-import { silentMs } from '../../../node/common/http/client.ts'
-import { CertificateChecks } from '../../../node/common/http/identity.ts'
-import { amountText } from '../../../node/common/party/currency.ts'
-import { withCharters } from '../../../node/common/party/members/charters.ts'
-import { serviceNamed } from '../../../node/common/party/services.ts'
-import { deadline } from '../../../node/common/runtime/deadline.ts'
-import { atMost } from '../../../node/common/runtime/timers.ts'
+import { discard, isUsedUp, type PaidAnswer } from '../../../node/extensions/paywall/buyer/paid-answer.ts'
+import { sendPayment } from '../../../node/extensions/paywall/buyer/payment-sender.ts'
+import { keyDigest, RepeatableRequest } from '../../../node/extensions/paywall/buyer/repeatable-request.ts'
+import type { KeyedCall } from '../../../node/extensions/paywall/buyer/stored-calls.ts'
+import type { FullWallet } from '../../../node/extensions/wallet.ts'
+import { amountText } from '../../../node/party/currency.ts'
+import { withCharters } from '../../../node/party/members/charters.ts'
+import { serviceNamed } from '../../../node/party/services.ts'
+import { silentMs } from '../../../node/platform/http/client.ts'
+import { CertificateChecks } from '../../../node/platform/http/identity.ts'
+import { deadline } from '../../../node/platform/runtime/deadline.ts'
+import { atMost } from '../../../node/platform/runtime/timers.ts'
 import { isOpenEntry, type PaymentEntry } from '../../../node/wallet/entries.ts'
-import { discard, isUsedUp, type PaidAnswer } from '../../../node/wallet/http/paid-answer.ts'
-import { sendPayment } from '../../../node/wallet/http/payment-sender.ts'
-import { keyDigest, RepeatableRequest } from '../../../node/wallet/http/repeatable-request.ts'
 import { isPaid, worthOf } from '../../../node/wallet/rules.ts'
-import type { KeyedCall } from '../../../node/wallet/store.ts'
-import type { WalletCore } from '../../../node/wallet/wallet.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { certificateBytes } from '../../../proto/payment/certificate-text.ts'
 import {
@@ -29,8 +29,8 @@ import {
   type Requirements,
   readPaymentRequired,
   readPaymentSignature,
-  type Terms,
   termsOf,
+  type X402Terms,
 } from '../../../proto/x402/headers.ts'
 import { isItemFor, passHeaders, passSecondsOf, passText, urlWithTicket } from '../../../proto/x402/pass.ts'
 import { readPayload } from '../../../proto/x402/payload.ts'
@@ -43,7 +43,7 @@ import { answerOf, beginWait, type Party, silentParties } from './silence.ts'
 import { withStore } from './store.ts'
 
 /** What a site asks for a page. */
-export interface Offer extends Terms {
+export interface Offer extends X402Terms {
   /** The terms as the site has sent them. */
   readonly accepted: Requirements
   readonly url: URL
@@ -106,7 +106,7 @@ export async function offerAt(url: URL): Promise<Offer> {
   return offer
 }
 
-async function checkVendor({ home }: WalletCore, { vendor, certificate }: Offer): Promise<void> {
+async function checkVendor({ home }: FullWallet, { vendor, certificate }: Offer): Promise<void> {
   const checks = new CertificateChecks(home.roots, home.members)
   const bank = (): string => serviceNamed('', home.own.bank, 'bank').base
   try {
@@ -123,10 +123,10 @@ type Page = Pick<Offer, 'site' | 'item'>
 
 const keyOf = ({ site, item }: Page, number: number): string => `${site} ${item} ${number}`
 
-export const callOf = ({ state }: WalletCore, page: Page, number: number): KeyedCall | undefined =>
-  state.store.keyedCall(keyDigest(keyOf(page, number)))
+export const callOf = ({ storedCalls }: FullWallet, page: Page, number: number): KeyedCall | undefined =>
+  storedCalls.keyedCall(keyDigest(keyOf(page, number)))
 
-function nextNumber(wallet: WalletCore, offer: Offer): number {
+function nextNumber(wallet: FullWallet, offer: Offer): number {
   let number = 0
   while (callOf(wallet, offer, number)) number++
   return number
@@ -136,7 +136,7 @@ const requestFor = (url: string, idempotencyKey: string): Promise<RepeatableRequ
   RepeatableRequest.of(url, { ...asPage, idempotencyKey, signal: deadline(siteMsMax) })
 
 /** Signs the very terms that were shown (U20), and stores the payment under its number. Throws only if nothing was signed. */
-async function sign(wallet: WalletCore, offer: Offer, number: number): Promise<void> {
+async function sign(wallet: FullWallet, offer: Offer, number: number): Promise<void> {
   const { url, digest, key } = await requestFor(offer.url.href, keyOf(offer, number))
   const limits = { maxPrice: offer.price, budget: undefined, topUp: topUpOf(wallet) }
   await wallet.calls.freeOverdueTokens()
@@ -144,7 +144,7 @@ async function sign(wallet: WalletCore, offer: Offer, number: number): Promise<v
 }
 
 /** Returns what to tell the reader if only the money that is set aside keeps the wallet from paying a price. */
-async function setAsideTrouble(wallet: WalletCore, price: bigint): Promise<Trouble | undefined> {
+async function setAsideTrouble(wallet: FullWallet, price: bigint): Promise<Trouble | undefined> {
   const aside = [...wallet.state.usable].filter(({ state }) => state.kind !== 'free')
   if (aside.length === 0) return undefined
   const { balance } = await wallet.account({ limitMs: silentMs })
@@ -200,7 +200,7 @@ interface Sent {
 }
 
 /** Sends a stored payment, unless it is finished. */
-async function send(wallet: WalletCore, offer: Offer, number: number): Promise<Sent> {
+async function send(wallet: FullWallet, offer: Offer, number: number): Promise<Sent> {
   const call = callOf(wallet, offer, number)!
   const stored = (): PaymentEntry => wallet.state.entry(call.entry) as PaymentEntry
   if (!isOpenEntry(stored())) return { entry: stored(), trouble: new Trouble('declined') }
@@ -226,7 +226,7 @@ async function send(wallet: WalletCore, offer: Offer, number: number): Promise<S
 
 /** Shows the site a payment's pass. Returns the address at which the reader gets in; undefined if the site refuses. */
 async function addressFor(
-  wallet: WalletCore,
+  wallet: FullWallet,
   offer: Offer,
   number: number,
   { digest }: PaymentEntry,

@@ -1,5 +1,6 @@
 // What the page says when something fails, for people who know nothing of tokens.
 import type { ErrorCode } from '../../../proto/errors.ts'
+import { counted } from '../../../proto/formatting.ts'
 import { type Party, silentServices } from './silence.ts'
 
 const ofParties: Record<Party, string> = {
@@ -85,7 +86,7 @@ export class Trouble extends Error {
 
   /** `waitMs`: how long the site can still take the payment. */
   constructor(kind: TroubleKind, cause?: unknown, waitMs = 0) {
-    const wait = ` Unless the site takes the money within ${Math.ceil(waitMs / 1_000)} seconds, you can spend it again.`
+    const wait = ` Unless the site takes the money within ${counted(Math.ceil(waitMs / 1_000), 'second')}, you can spend it again.`
     super((typeof kind === 'string' ? ofTroubles[kind] : silenceOf(kind)) + (waitMs > 0 ? wait : ''), { cause })
     this.kind = kind
   }

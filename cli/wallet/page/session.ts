@@ -7,16 +7,16 @@
 // Limit: A site that answers slowly keeps a browser's wallet waiting in all other browser tabs, until the reader closes
 // the tab of that site.
 import { setTimeout as pause } from 'node:timers/promises'
-import { exchangeWithOwner } from '../../../node/common/http/failover.ts'
-import { CertificateChecks } from '../../../node/common/http/identity.ts'
-import { nonceBytes, timeRequest, verifyReply } from '../../../node/common/http/signed-http.ts'
-import { amountText } from '../../../node/common/party/currency.ts'
-import { withCharters } from '../../../node/common/party/members/charters.ts'
-import { loadCharters } from '../../../node/common/party/members/member-registry.ts'
-import type { MemberRole } from '../../../node/common/party/party-home.ts'
-import { serviceNamed } from '../../../node/common/party/services.ts'
+import { FullWallet } from '../../../node/extensions/wallet.ts'
+import { amountText } from '../../../node/party/currency.ts'
+import { withCharters } from '../../../node/party/members/charters.ts'
+import { loadCharters } from '../../../node/party/members/member-registry.ts'
+import type { MemberRole } from '../../../node/party/party-home.ts'
+import { serviceNamed } from '../../../node/party/services.ts'
+import { exchangeWithOwner } from '../../../node/platform/http/failover.ts'
+import { CertificateChecks } from '../../../node/platform/http/identity.ts'
+import { nonceBytes, timeRequest, verifyReply } from '../../../node/platform/http/signed-http.ts'
 import type { WalletHome } from '../../../node/wallet/home.ts'
-import { WalletCore } from '../../../node/wallet/wallet.ts'
 import { toHex } from '../../../proto/bytes.ts'
 import { parseCertificate } from '../../../proto/certificates.ts'
 import { concernsRoot } from '../../../proto/charter/roots.ts'
@@ -32,7 +32,7 @@ import { givenUp, silentServices } from './silence.ts'
 import { type Identity, type PageStore, peekAtStore, withStore } from './store.ts'
 
 export interface Session {
-  readonly wallet: WalletCore
+  readonly wallet: FullWallet
   readonly store: PageStore
 }
 
@@ -84,7 +84,7 @@ async function setClock(store: PageStore, bank: string): Promise<void> {
  * Waits if the clock is now behind that of an earlier action. The auditor shows an old copy the payment with the latest
  * time, so a new payment must not be dated before an earlier one.
  */
-async function catchUpWithHistory(wallet: WalletCore): Promise<void> {
+async function catchUpWithHistory(wallet: FullWallet): Promise<void> {
   const aheadMs = Math.max(...(await wallet.history(16)).map(({ time }) => time)) + 1 - Date.now()
   if (aheadMs > 0) await pause(Math.min(aheadMs, 2 * timeLimitMs + genesis.timing.driftMs))
 }
@@ -112,7 +112,7 @@ export function shutOutBy(error: unknown, { certificate }: WalletHome): Trouble 
 }
 
 async function onWallet<T>(home: WalletHome, store: PageStore, work: (session: Session) => Promise<T>): Promise<T> {
-  const wallet = await WalletCore.open({ home, database: store })
+  const wallet = await FullWallet.open({ home, database: store })
   try {
     return await work({ wallet, store })
   } catch (error) {
@@ -147,5 +147,5 @@ export const knownAmountText = (amount: bigint): Promise<string | undefined> =>
   peekAtWallet(async ({ wallet }) => amountText(wallet.home, amount)).catch(() => undefined)
 
 /** Returns whether a closed browser tab has left an order, a payment or a return undecided. */
-export const isUnfinished = ({ state }: WalletCore): boolean =>
+export const isUnfinished = ({ state }: FullWallet): boolean =>
   state.openEntries.some(entry => entry.kind !== 'payment' || entry.state === 'open')

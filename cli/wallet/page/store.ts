@@ -2,9 +2,9 @@
 // database, so a browser deletes or restores key and tokens together. The port reads synchronously, so an opening reads
 // everything into memory.
 
-import type { Database, IterateOptions, WriteOp } from '../../../node/common/storage/database.ts'
-import { formatKey, newestFormat } from '../../../node/common/storage/format.ts'
-import { fromLatin1 } from '../../../node/common/storage/keys.ts'
+import type { Database, IterateOptions, WriteOp } from '../../../node/platform/storage/database.ts'
+import { formatKey, newestFormat } from '../../../node/platform/storage/format.ts'
+import { fromLatin1 } from '../../../node/platform/storage/keys.ts'
 import { toLatin1 } from '../../../proto/bytes.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import type { Joined } from '../../../proto/joining/applicant.ts'

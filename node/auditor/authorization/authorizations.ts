@@ -3,7 +3,7 @@
 
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import { type AnswerName, type Authorization, type SignedStatement, signStatement } from '../../../proto/statements.ts'
-import type { Change, Context } from '../context.ts'
+import type { AuditorContext, Change } from '../context.ts'
 
 export type SignedAuthorization = SignedStatement<Authorization>
 
@@ -20,14 +20,14 @@ export interface AuthorizationParts {
 }
 
 export class Authorizations {
-  readonly #context: Context
+  readonly #context: AuditorContext
   /** Authorizations that are being written, and are newer than those in the store. */
   readonly #recent = new Map<Digest, { readonly authorization: SignedAuthorization; readonly stored: Promise<void> }>()
   readonly #waiters = new Map<Digest, Set<(authorization: SignedAuthorization) => void>>()
 
   readonly #listeners: ((authorization: Authorization) => void)[] = []
 
-  constructor(context: Context) {
+  constructor(context: AuditorContext) {
     this.#context = context
   }
 

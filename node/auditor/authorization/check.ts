@@ -6,7 +6,7 @@
 // intake.ts.
 import { limits } from '../../../proto/limits.ts'
 import type { PresentedPayment } from '../../../proto/payment/payment.ts'
-import type { ActorHome } from '../../common/party/party-home.ts'
+import type { ActorHome } from '../../party/party-home.ts'
 import { noWorth, totalOf, type Worth } from './exposure.ts'
 import type { PaymentFacts, RefusalReason } from './rules.ts'
 import { type KnownBanks, tokenValueOf } from './token-value.ts'

@@ -2,7 +2,7 @@
 // proportion to their trust. A separate limit for each bank covers a bank that does not pay for its tokens.
 
 import type { TokenVerdict } from '../../../proto/verdict.ts'
-import { haveOtherCurrencies, type Knowledge } from '../../common/party/currency.ts'
+import { haveOtherCurrencies, type Knowledge } from '../../party/currency.ts'
 
 /** Minor units, by the name of the tokens' bank. */
 export type Worth = ReadonlyMap<string, bigint>

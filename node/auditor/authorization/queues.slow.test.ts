@@ -2,13 +2,13 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import { MupibError } from '../../../proto/errors.ts'
 import { statementToText } from '../../../proto/payment/authorization.ts'
-import { decodeRecord } from '../../../proto/records.ts'
+import { decodeRecord, spendingIn } from '../../../proto/records.ts'
 import { signStatement, statementToJson } from '../../../proto/statements.ts'
-import * as connecting from '../../common/party/connect-member.ts'
-import * as decidedRecords from '../../common/party/decided-records.ts'
-import * as timers from '../../common/runtime/timers.ts'
-import type { Database } from '../../common/storage/database.ts'
-import { createMemoryDatabase } from '../../common/storage/memory-database.ts'
+import * as connecting from '../../party/connect-member.ts'
+import * as decidedRecords from '../../party/decided-records.ts'
+import * as timers from '../../platform/runtime/timers.ts'
+import type { Database } from '../../platform/storage/database.ts'
+import { createMemoryDatabase } from '../../platform/storage/memory-database.ts'
 import { auditBooks } from '../../testing/parties/audit.ts'
 import { AuditorWorld, type Bought, said, type TestUser } from '../../testing/parties/auditor.ts'
 import { openAccount } from '../../testing/parties/bank.ts'
@@ -345,7 +345,7 @@ it('an unchecked store gives the true answer where no lost store can have given 
   await first.close()
   world.address('bank', 'http://127.0.0.1:9')
   first = await world.auditorAt(first.home, kept(store))
-  await until(() => Date.now() > first.context.uncheckedUpTo)
+  await until(() => Date.now() > first.context.guards.uncheckedUpTo)
   const newer = await world.buy(first, user, user.tokens.slice(7, 8), { details: { deadline: Date.now() + 20_000 } })
   expect([inTime, invalid, newer].map(({ said }) => said)).toEqual(['pending', 'pending', 'pending'])
   skipTime(20_001)
@@ -381,7 +381,7 @@ it.each([
   const [time, tokens] = [Date.now(), user.tokens.slice(0, 2).map(altered)]
   await restartUnchecked({ requiresAccount: false, ...settings })
   await expect(world.buy(first, user, tokens, { time })).rejects.toMatchObject({ code: 'too_early' })
-  await until(() => Date.now() > first.context.uncheckedUpTo)
+  await until(() => Date.now() > first.context.guards.uncheckedUpTo)
   expect((await world.buy(first, user, tokens)).said).toBe(`declined ${reason}`)
 })
 
@@ -425,7 +425,7 @@ it('such a copy stops once its bank shows the transfer, and a recovery books tha
   first = await world.auditorAt(first.home, kept(copy))
   expect(await lastAnswer(first, held.digest)).toBe('declined store_lost')
   world.address('bank', url)
-  await until(() => first.context.hasFailed || first.context.uncheckedUpTo === 0)
+  await until(() => first.context.hasFailed || first.context.guards.uncheckedUpTo === 0)
   expect(first.context.hasFailed).toBe(true)
   const { settlements } = await auditBooks(await recoverWith(copy))
   expect(settlements.find(({ payload }) => payload === held.digest)).toMatchObject({ transfer: '4', state: 'paid' })
@@ -473,9 +473,9 @@ async function overtakenCopy(copy: Database): Promise<{ auditor: Auditor; answer
   const answers: (() => void)[] = []
   for (const validator of validators)
     validator.script = (frame, reply) => {
-      const { digest, record } = frame.type === 'submit' ? decodeRecord(frame.record) : {}
-      if (record?.kind !== 'tokenBlock' || record.number > 1) return false
-      answers.push(() => reply({ type: 'answer', answer: ledger.answers.get(digest!)! }))
+      const signed = frame.type === 'submit' ? decodeRecord(frame.record) : undefined
+      if (!signed || spendingIn(signed)[0]?.record.number !== 1) return false
+      answers.push(() => reply({ type: 'answer', answer: ledger.answers.get(signed.digest)! }))
       return true
     }
   const auditor = await recoverWith(copy)

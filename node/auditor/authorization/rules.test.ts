@@ -5,11 +5,11 @@ import { limits } from '../../../proto/limits.ts'
 import type { TokenVerdict, TransactionVerdict } from '../../../proto/verdict.ts'
 import { limitAt, totalOf } from './exposure.ts'
 import {
-  type Answer,
   type Credit,
   createUserState,
-  type Effect,
   heldMax,
+  type PaymentAnswer,
+  type QueueEffect,
   step,
   tokensOf,
   type UserEvent,
@@ -82,8 +82,8 @@ const credit: Credit<string> = {
 
 /** Runs events, or functions that create an event from the state. Returns the state and the answers by payment. */
 function run(state: State, ...events: (Event | ((state: State) => Event))[]) {
-  const answers: Record<string, Answer[]> = {}
-  const effects: Effect<string>[] = []
+  const answers: Record<string, PaymentAnswer[]> = {}
+  const effects: QueueEffect<string>[] = []
   let current = state
   for (const event of events) {
     const done = step(current, typeof event === 'function' ? event(current) : event, credit)
@@ -442,7 +442,7 @@ const refusedWhileQueueing: Move[] = [
 /** Plays a history, and calls `look` after every step. */
 function play(
   history: readonly Move[],
-  look: (event: Event, before: State, after: State, effects: readonly Effect<string>[]) => void,
+  look: (event: Event, before: State, after: State, effects: readonly QueueEffect<string>[]) => void,
   shareBp?: number,
   value = 1n,
 ): State {
@@ -471,7 +471,7 @@ describe('in any history', () => {
     await fc.assert(
       fc.property(moves, history => {
         const decidedBy = new Map<string, number>()
-        const final = new Map<string, Answer>()
+        const final = new Map<string, PaymentAnswer>()
         play(history, (event, before, _after, effects) => {
           if (event.type === 'decided')
             for (const { digest } of before.block!.payments) {
@@ -574,7 +574,7 @@ describe('in any history', () => {
     await fc.assert(
       fc.property(moves, history => {
         const kept = new Map<string, number>()
-        const answers = new Map<string, Answer>()
+        const answers = new Map<string, PaymentAnswer>()
         play(history, (_event, _before, after, effects) => {
           for (const effect of effects) {
             if (effect.type === 'keep') kept.set(effect.payment.digest, effect.payment.sequence)

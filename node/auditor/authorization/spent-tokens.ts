@@ -9,10 +9,10 @@ import { MupibError } from '../../../proto/errors.ts'
 import type { TokenBlock } from '../../../proto/records.ts'
 import type { LooseToken } from '../../../proto/token.ts'
 import type { TransactionVerdict } from '../../../proto/verdict.ts'
-import { codec, column, table } from '../../common/party/table.ts'
-import { groupBy } from '../../common/runtime/lists.ts'
-import type { Database } from '../../common/storage/database.ts'
-import type { Change, Context } from '../context.ts'
+import { codec, column, table } from '../../party/table.ts'
+import { groupBy } from '../../platform/runtime/lists.ts'
+import type { Database } from '../../platform/storage/database.ts'
+import type { AuditorContext, Change } from '../context.ts'
 import { isSigned } from './token-value.ts'
 import { openPaymentsIn, type QueueState } from './user-queue.ts'
 
@@ -50,13 +50,13 @@ function isOpen(queue: QueueState, tokens: readonly Place[]): boolean {
 }
 
 export class SpentTokens {
-  readonly #context: Context
+  readonly #context: AuditorContext
   readonly #database: Database
   /** Rows that are being written, and are newer than those in the store; by user and name of the row. */
   readonly #recent = new Map<string, Uint8Array>()
   #sweptAt = 0
 
-  constructor(context: Context) {
+  constructor(context: AuditorContext) {
     this.#context = context
     this.#database = context.store.database
   }

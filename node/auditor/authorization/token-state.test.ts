@@ -1,9 +1,9 @@
 import { afterEach, expect, it, vi } from 'vitest'
-import { signedCall } from '../../common/http/client.ts'
-import { CertificateChecks, type Identity } from '../../common/http/identity.ts'
-import { Budget } from '../../common/http/shares.ts'
-import { serviceNamed } from '../../common/party/services.ts'
-import { atMost } from '../../common/runtime/timers.ts'
+import { serviceNamed } from '../../party/services.ts'
+import { signedCall } from '../../platform/http/client.ts'
+import { CertificateChecks, type Identity } from '../../platform/http/identity.ts'
+import { RateLimiter } from '../../platform/http/shares.ts'
+import { atMost } from '../../platform/runtime/timers.ts'
 import { identify } from '../../testing/parties/bank.ts'
 import { PartyWorld } from '../../testing/parties/party-world.ts'
 
@@ -49,7 +49,7 @@ it('an auditor tells a user what it knows of the own tokens, and nobody what it 
   expect(await ask(await identify(world.net, 'user', 'bob'))).toEqual(['unknown', 'unknown', 'unknown', 'unknown'])
   // each publication is looked up, and the caller pays for that
   const many = Array.from({ length: 2_048 }, (_, publication) => `bank-${publication + 1}-0`)
-  const spent = vi.spyOn(Budget.prototype, 'spend')
+  const spent = vi.spyOn(RateLimiter.prototype, 'spend')
   await ask(alice, many)
   expect(spent.mock.calls.map(([, units]) => units)).toContain(4_096)
   spent.mockRestore()

@@ -2,14 +2,14 @@
 // `consumed`, or `unknown`. A token is unknown if it came in no payment of this user here, whatever others did with it.
 // The auditor says `unsure` in place of `unknown` while its store may be an old copy, and during the sales window after
 // a recovery.
+
 import type { FastifyInstance } from 'fastify'
 import { toHex } from '../../../proto/bytes.ts'
 import { limits } from '../../../proto/limits.ts'
 import { banksOf } from '../../../proto/payment/serial.ts'
 import { parseSerial } from '../../../proto/serial.ts'
-import { tokenStateRoute } from '../../common/http/payment-schemas.ts'
-import { text } from '../../common/http/schemas.ts'
-import { bodyLimits, callerOf } from '../../common/http/server.ts'
+import { auditorRequests } from '../../party/requests/auditor.ts'
+import { callerOf, handle } from '../../platform/http/server.ts'
 import type { Auditor } from '../auditor.ts'
 import { signedOf, transactionsOf } from '../store.ts'
 
@@ -50,7 +50,7 @@ export async function tokenStates(
     const of = parseSerial(serial)
     return { serial, of, banks: banksOf(auditor.home.members, of) }
   })
-  const isSure = await auditor.context.recovery.vouchFor(user)
+  const isSure = await auditor.context.guards.vouchFor(user)
   auditor.queues.checkKnown(user)
   const queued = queuedTokens(auditor, user)
   // A decided block leaves the queue before its answer can be read from the store.
@@ -74,22 +74,19 @@ export async function tokenStates(
  * Returns what a request costs of its caller's rate limit. Each serial may need a lookup of another publication's
  * blocks.
  */
-function work(body: unknown): number {
+function cost(body: unknown): number {
   const { serials } = (body ?? {}) as { serials?: unknown }
   return Array.isArray(serials) ? 2 * Math.min(serials.length, limits.blockTokens) : 0
 }
 
 /** Adds `POST /tokens/state`: {serials} → {states: {serial: unknown|unsure|queued|consumed}}, for the caller's own tokens. */
 export function addTokenStateRoute(server: FastifyInstance, auditor: Auditor): void {
-  server.post<{ Body: { serials: string[] } }>(
-    '/tokens/state',
-    {
-      config: { access: ['user'], work, isScan: true },
-      schema: tokenStateRoute(text, 'auditor'),
-      bodyLimit: bodyLimits.payment,
-    },
+  handle(
+    server,
+    auditorRequests.tokenStates,
     async request => {
       return { states: await tokenStates(auditor, toHex(callerOf(request).facts.publicKey), request.body.serials) }
     },
+    { cost },
   )
 }

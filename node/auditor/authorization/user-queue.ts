@@ -6,7 +6,7 @@ import type { Digest } from '../../../proto/crypto/hash.ts'
 import type { SequenceHead } from '../../../proto/records.ts'
 import { type SignedRecord, signRecord, type TokenBlock, type TrustTerms } from '../../../proto/records.ts'
 import { layOutTokens } from '../../ledger/form.ts'
-import type { Context } from '../context.ts'
+import type { AuditorContext } from '../context.ts'
 import type { AuditorHome } from '../home.ts'
 import type { StoredOpenPayment, TakenPayment } from '../store.ts'
 import type { StoredTrust } from '../trust/trust-store.ts'
@@ -17,6 +17,7 @@ import { createUserState, type OpenBlock, type OpenPayment, tokensOf, type UserS
 export type QueueState = UserState<TakenPayment>
 
 export interface User {
+  /** The user's public key in hex, by which the auditor knows its users. */
   readonly name: string
   readonly terms: TrustTerms
   state: QueueState
@@ -58,7 +59,7 @@ export function newQueue(
  * are in it.
  */
 export function restoreUser(
-  { store, home }: Context,
+  { store, home }: AuditorContext,
   name: string,
   trustState: StoredTrust,
   open: readonly StoredOpenPayment[],

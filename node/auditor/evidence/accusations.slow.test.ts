@@ -20,11 +20,11 @@ import {
 import { keyOf } from '../../../proto/testing/fixtures.ts'
 import type { LooseToken } from '../../../proto/token.ts'
 import { groupDigest, signToken } from '../../../proto/token.ts'
-import { signedCall } from '../../common/http/client.ts'
-import { CertificateChecks, type Identity } from '../../common/http/identity.ts'
-import { createServer } from '../../common/http/server.ts'
-import { identityOf } from '../../common/party/party-home.ts'
-import { writeRunFile } from '../../common/runtime/run-file.ts'
+import { identityOf } from '../../party/party-home.ts'
+import { signedCall } from '../../platform/http/client.ts'
+import { CertificateChecks, type Identity } from '../../platform/http/identity.ts'
+import { createServer } from '../../platform/http/server.ts'
+import { writeRunFile } from '../../platform/runtime/run-file.ts'
 import { admit, decideBlock, identify, openAccount } from '../../testing/parties/bank.ts'
 import { forged } from '../../testing/parties/evidence.ts'
 import { altered, type PaymentParts, payWith, returnWith, writeHome } from '../../testing/parties/homes.ts'
@@ -32,7 +32,7 @@ import { PartyWorld } from '../../testing/parties/party-world.ts'
 import { until } from '../../testing/waiting.ts'
 import { Auditor } from '../auditor.ts'
 import { openAuditorHome } from '../home.ts'
-import { tokenProof } from '../reports/token-proof.ts'
+import { tokenProof } from '../reports/tokens.ts'
 import { createAuditorServer } from '../service.ts'
 import { TrustStore } from '../trust/trust-store.ts'
 import * as shown from './findings.ts'
@@ -50,7 +50,7 @@ const bases = new Map<Auditor, string>()
 /** Starts an auditor. It answers others once it serves. */
 async function open(name: string): Promise<Auditor> {
   const folder = writeHome(world.net, 'auditor', { trust: { w0 } }, name)
-  const opened = await Auditor.open({ home: openAuditorHome(folder) })
+  const opened = await Auditor.open({ extensions: [], home: openAuditorHome(folder) })
   world.onClose(() => opened.close())
   return opened
 }

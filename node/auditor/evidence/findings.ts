@@ -10,10 +10,10 @@ import { userPaymentToJson } from '../../../proto/payment/payment.ts'
 import { type SignedStatement, statementToJson } from '../../../proto/statements.ts'
 import { isoTime } from '../../../proto/time.ts'
 import type { TransactionVerdict } from '../../../proto/verdict.ts'
-import { codec, column, table } from '../../common/party/table.ts'
-import { readInPages } from '../../common/storage/database.ts'
+import { codec, column, table } from '../../party/table.ts'
+import { readInPages } from '../../platform/storage/database.ts'
 import type { StoredPayment } from '../authorization/payment-store.ts'
-import type { Change, Context } from '../context.ts'
+import type { AuditorContext, Change } from '../context.ts'
 
 export type FindingKind =
   /** One payment, presented in two different ways by its vendor. */
@@ -55,10 +55,10 @@ export const presentedMaterial = (stored: StoredPayment): Record<string, unknown
 })
 
 export class Findings {
-  readonly #context: Context
+  readonly #context: AuditorContext
   readonly #counts = new Map<string, number>()
 
-  constructor(context: Context) {
+  constructor(context: AuditorContext) {
     this.#context = context
   }
 

@@ -5,7 +5,7 @@ import type { Digest } from '../../../proto/crypto/hash.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { paymentDigest, presentedFromJson } from '../../../proto/payment/payment.ts'
 import { parseProof, verifyProof } from '../../../proto/proof.ts'
-import type { ActorHome } from '../../common/party/party-home.ts'
+import type { ActorHome } from '../../party/party-home.ts'
 
 /** The payment itself, which a vendor has presented to both auditors, or the text of a proof about a token. */
 export type Grounds = { readonly payment: object } | { readonly proof: string }

@@ -9,8 +9,9 @@
 
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import { MupibError } from '../../../proto/errors.ts'
-import { Mutex } from '../../common/runtime/mutex.ts'
-import type { Context } from '../context.ts'
+import { counted } from '../../../proto/formatting.ts'
+import { Mutex } from '../../platform/runtime/mutex.ts'
+import type { AuditorContext } from '../context.ts'
 import { redeemedIn } from '../reports/statement-rows.ts'
 import type { Confirmed } from '../settlement/money-store.ts'
 import type { Outbox } from '../settlement/outbox.ts'
@@ -31,13 +32,13 @@ export type WoundUp = Record<Fate | 'denied' | 'lost', ReturnType<typeof tally>>
 type IsShown = (order: Confirmed['order']) => boolean
 
 export class BankWindUp {
-  readonly #context: Context
+  readonly #context: AuditorContext
   readonly #outbox: Outbox
   readonly #frozen: FrozenTransfers
   /** Two wind-ups at once would open the same transfer twice. */
   readonly #mutex = new Mutex()
 
-  constructor(context: Context, outbox: Outbox, frozen: FrozenTransfers) {
+  constructor(context: AuditorContext, outbox: Outbox, frozen: FrozenTransfers) {
     this.#context = context
     this.#outbox = outbox
     this.#frozen = frozen
@@ -57,9 +58,13 @@ export class BankWindUp {
       const { payments, isShown } = await this.#read(bank)
       const denied = await this.#deniedBy(bank, endedAt, payments)
       if (pay && denied.length > 0)
-        throw new MupibError('conflict', `the statement lacks ${denied.length} transfers that ${bank} had confirmed`, {
-          hint: 'get one from its newest store, or rule on one transfer at a time: docs/operators.md, "A bank joins or leaves"',
-        })
+        throw new MupibError(
+          'conflict',
+          `the statement lacks ${counted(denied.length, 'transfer')} that ${bank} had confirmed`,
+          {
+            hint: 'get one from its newest store, or rule on one transfer at a time: docs/operators.md, "A bank joins or leaves"',
+          },
+        )
       await this.#correctOrders(bank, endedAt, isShown)
       const { confirmed, released, unpaid, left } = await this.#frozen.ruleByStatement(bank, pay)
       const lost = this.#outbox.strandedRedemptions().filter(redemption => redemption.bank === bank)

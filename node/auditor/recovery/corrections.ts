@@ -7,7 +7,7 @@
 import { toHex } from '../../../proto/bytes.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import type { SignedStatement, Transfer } from '../../../proto/statements.ts'
-import type { Change, Context } from '../context.ts'
+import type { AuditorContext, Change } from '../context.ts'
 import type { BlockOf, Settlement } from '../settlement/money-tables.ts'
 import { isRoundedShare, type VendorTotals, wholeShareOf } from '../settlement/rules.ts'
 import type { Settlements } from '../settlement/settlements.ts'
@@ -33,10 +33,10 @@ interface RestoredPayment {
 const undoubted = { shownUnder: undefined, perhapsPaidAt: undefined }
 
 export class Corrections {
-  readonly #context: Context
+  readonly #context: AuditorContext
   readonly #settlements: Settlements
 
-  constructor(context: Context, settlements: Settlements) {
+  constructor(context: AuditorContext, settlements: Settlements) {
     this.#context = context
     this.#settlements = settlements
   }

@@ -22,7 +22,7 @@ import { MupibError } from '../../../proto/errors.ts'
 import type { PresentedPayment } from '../../../proto/payment/payment.ts'
 import { isoTime } from '../../../proto/time.ts'
 import type { Authorizations } from '../authorization/authorizations.ts'
-import type { Change, Context } from '../context.ts'
+import type { AuditorContext, Change } from '../context.ts'
 import type { BlockOf, DoubtedApproval } from '../settlement/money-tables.ts'
 import type { Settlements } from '../settlement/settlements.ts'
 import type { Corrections } from './corrections.ts'
@@ -54,14 +54,14 @@ interface DoubtedApprovalParts {
 }
 
 export class DoubtedApprovals {
-  readonly #context: Context
+  readonly #context: AuditorContext
   readonly #settlements: Settlements
   readonly #corrections: Corrections
   readonly #authorizations: Authorizations
   /** Payments without a ruling, including those that are being written. */
   readonly #awaiting = new Set<Digest>()
 
-  constructor(context: Context, { settlements, corrections, authorizations }: DoubtedApprovalParts) {
+  constructor(context: AuditorContext, { settlements, corrections, authorizations }: DoubtedApprovalParts) {
     this.#context = context
     this.#settlements = settlements
     this.#corrections = corrections

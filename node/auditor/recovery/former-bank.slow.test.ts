@@ -10,7 +10,7 @@ import { statementToText } from '../../../proto/payment/authorization.ts'
 import { signStatement, statementToJson } from '../../../proto/statements.ts'
 import { keyOf } from '../../../proto/testing/fixtures.ts'
 import type { Bank } from '../../bank/bank.ts'
-import { clockSkewMsMax } from '../../common/http/signed-http.ts'
+import { clockSkewMsMax } from '../../platform/http/signed-http.ts'
 import { reconcileBooks } from '../../testing/parties/audit.ts'
 import { rekey } from '../../testing/parties/auditor.ts'
 import { endMember, openAccount } from '../../testing/parties/bank.ts'
@@ -24,7 +24,7 @@ import { answerJson } from '../json.ts'
 import { journalPeriod, profitOf, totalsIn } from '../reports/period.ts'
 import { booksJson } from '../reports/reports.ts'
 import { DoubtedApprovals } from './doubted-approvals.ts'
-import { unaskedAbout } from './unasked-banks.ts'
+import { unaskedBanksFor } from './unasked-banks.ts'
 
 let world: PartyWorld
 let second: Bank
@@ -301,7 +301,7 @@ it('has it about a payment from that time which is settled in the ordinary way, 
 it('has it about an ended bank that its config still names', async () => {
   endMember(world.net, 'bank')
   auditor = await world.restartAuditor(wipe)
-  expect(unaskedAbout(auditor.context, 1)).toEqual(['bank', 'bank-2'])
+  expect(unaskedBanksFor(auditor.context, 1)).toEqual(['bank', 'bank-2'])
 })
 
 it.for([
@@ -374,10 +374,10 @@ it('suspects a bank only of payments from before its end, and before the recover
   endMember(world.net, 'bank')
   await recover('same')
   const { context, home } = auditor
-  expect(unaskedAbout(context, context.store.recoveredAt() + 1)).toBeUndefined()
+  expect(unaskedBanksFor(context, context.store.recoveredAt() + 1)).toBeUndefined()
   vi.spyOn(context.store, 'unaskedUpTo').mockReturnValue(Number.MAX_SAFE_INTEGER)
   const last = home.members.named('bank', 'bank').endedAt! + clockSkewMsMax
-  expect([last, last + 1].map(time => unaskedAbout(context, time))).toEqual([['bank'], undefined])
+  expect([last, last + 1].map(time => unaskedBanksFor(context, time))).toEqual([['bank'], undefined])
 })
 
 it('is not shown a transfer that came after the end of its bank, as a thief would sign it', async () => {

@@ -11,10 +11,9 @@
 import { toHex } from '../../../proto/bytes.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import { MupibError } from '../../../proto/errors.ts'
-import { amountText, type Knowledge } from '../../common/party/currency.ts'
+import { amountText, type Knowledge } from '../../party/currency.ts'
 import { consumedIn, withValues } from '../authorization/token-value.ts'
-import type { Context } from '../context.ts'
-import type { AuditorHome } from '../home.ts'
+import type { AuditorContext } from '../context.ts'
 import type { BlockOf, DoubtedApproval, Settlement } from '../settlement/money-tables.ts'
 import type { Outbox } from '../settlement/outbox.ts'
 import { wholeShareOf } from '../settlement/rules.ts'
@@ -24,7 +23,7 @@ import type { Corrections } from './corrections.ts'
 import type { DoubtedApprovals } from './doubted-approvals.ts'
 import { type LastPaid, lastPaid } from './last-statement.ts'
 import { isShare, type Paid, paidTransfer, recallTransfers, standsFor } from './paid-transfers.ts'
-import { unaskedAbout } from './unasked-banks.ts'
+import { unaskedBanksFor } from './unasked-banks.ts'
 
 /** A frozen transfer as the operator sees it. Amounts in minor units. */
 export interface FrozenTransfer {
@@ -74,20 +73,6 @@ type Payable = Pick<
   readonly amount: bigint
 }
 
-/** Returns whether a transfer is owed only because of something signed under a key that has been revoked since. */
-const mayBeThiefs = ({ members }: AuditorHome, { shownUnder }: Settlement): boolean =>
-  shownUnder !== undefined && members.isRevoked(shownUnder)
-
-/** Returns whether an open transfer must wait for the operator's ruling. */
-export function isFrozen(home: AuditorHome, settlement: Settlement): boolean {
-  const { transfer, vendorName, perhapsPaidAt } = settlement
-  if (perhapsPaidAt) return true
-  // A ruling needs the payment, and the auditor has that only once its vendor has presented it.
-  if (home.members.hasEnded('bank', transfer!.statement.bank) && vendorName !== '') return true
-  // Otherwise a thief could order more than the account holds, and be paid the rest after the revocation.
-  return mayBeThiefs(home, settlement)
-}
-
 interface FrozenTransferParts {
   readonly outbox: Outbox
   readonly settlements: Settlements
@@ -96,7 +81,7 @@ interface FrozenTransferParts {
 }
 
 export class FrozenTransfers {
-  readonly #context: Context
+  readonly #context: AuditorContext
   readonly #outbox: Outbox
   readonly #settlements: Settlements
   readonly #corrections: Corrections
@@ -107,7 +92,7 @@ export class FrozenTransfers {
    */
   readonly #rebooked = new WeakSet<Paid>()
 
-  constructor(context: Context, { outbox, settlements, corrections, doubted }: FrozenTransferParts) {
+  constructor(context: AuditorContext, { outbox, settlements, corrections, doubted }: FrozenTransferParts) {
     this.#context = context
     this.#outbox = outbox
     this.#settlements = settlements
@@ -142,7 +127,7 @@ export class FrozenTransfers {
     const { bank, amount } = row.transfer!.statement
     if (!members.hasEnded('bank', bank)) return { ...row, bank, amount }
     // Its bank was removed, so a lost store may have paid it again at the auditor's next bank.
-    const unasked = unaskedAbout(this.#context, this.#context.store.payments.presented(row.payload)!.payment.time)
+    const unasked = unaskedBanksFor(this.#context, this.#context.store.payments.presented(row.payload)!.payment.time)
     return {
       ...row,
       bank,
@@ -193,7 +178,7 @@ export class FrozenTransfers {
     if (!shown) throw new MupibError('not_found', `the last statement of ${bank} is gone`)
     const fateOf = async (row: Row): Promise<Fate> => {
       const paid = shown.get(row.payload)
-      if (!paid && (!isBooked(row) || mayBeThiefs(this.#context.home, row))) return 'left'
+      if (!paid && (!isBooked(row) || this.#context.guards.mayBeThiefs(row))) return 'left'
       if (!paid && !pay) return 'unpaid'
       try {
         const ruled = await this.#rule(row, { ruling: 'pay', anyway: false, stated, believed: bank })

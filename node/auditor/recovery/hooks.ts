@@ -1,26 +1,23 @@
-// Puts the parts of recovery together, and answers what the path of an ordinary payment asks of them (recovery-hooks.ts).
+// Puts the parts of recovery together, and takes the work that the path of an ordinary payment hands over (recovery-hooks.ts).
 import type { Certificate } from '../../../proto/certificates.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
-import type { PresentedPayment } from '../../../proto/payment/payment.ts'
-import type { LedgerClient } from '../../common/ledger-client/types.ts'
-import type { WriteOp } from '../../common/storage/database.ts'
+import type { LedgerClient } from '../../party/ledger-client/types.ts'
+import type { WriteOp } from '../../platform/storage/database.ts'
 import type { Authorizations } from '../authorization/authorizations.ts'
 import type { Presented } from '../authorization/payment-store.ts'
 import type { Queues } from '../authorization/queues.ts'
-import type { Context } from '../context.ts'
-import type { LostPayment, RecoveryHooks } from '../recovery-hooks.ts'
+import type { AuditorContext } from '../context.ts'
+import type { AuditorRecoveryHooks, LostPayment } from '../recovery-hooks.ts'
 import type { Settlement } from '../settlement/money-tables.ts'
 import type { Outbox } from '../settlement/outbox.ts'
 import type { Settlements } from '../settlement/settlements.ts'
 import { BankWindUp } from './bank-wind-up.ts'
 import { Corrections } from './corrections.ts'
 import { DoubtedApprovals } from './doubted-approvals.ts'
-import { FrozenTransfers, isFrozen } from './frozen-transfers.ts'
-import { checkNotReplayed, checkUnanswered, vouchFor } from './guards.ts'
+import { FrozenTransfers } from './frozen-transfers.ts'
 import { LostBlocks } from './lost-blocks.ts'
 import { LostPayments } from './lost-payments.ts'
 import { Redelivery } from './redelivery.ts'
-import { unaskedAbout } from './unasked-banks.ts'
 
 /** The parts of the ordinary path that recovery works on. */
 interface OrdinaryParts {
@@ -31,21 +28,19 @@ interface OrdinaryParts {
   readonly outbox: Outbox
 }
 
-export class Recovery implements RecoveryHooks {
+export class AuditorRecovery implements AuditorRecoveryHooks {
   readonly corrections: Corrections
   readonly doubted: DoubtedApprovals
   readonly frozen: FrozenTransfers
   readonly bankWindUp: BankWindUp
   readonly bankLink: Redelivery
-  readonly #context: Context
   readonly #lostPayments: LostPayments
   readonly #lostBlocks: LostBlocks
 
-  constructor(context: Context, parts: OrdinaryParts) {
+  constructor(context: AuditorContext, parts: OrdinaryParts) {
     const { settlements, authorizations, outbox } = parts
     const corrections = new Corrections(context, settlements)
     const doubted = new DoubtedApprovals(context, { settlements, corrections, authorizations })
-    this.#context = context
     this.corrections = corrections
     this.doubted = doubted
     this.bankLink = new Redelivery(context, outbox)
@@ -59,45 +54,12 @@ export class Recovery implements RecoveryHooks {
     return this.#lostPayments.find(digest, presented, vendor)
   }
 
-  checkNotReplayed(presented: Presented): void {
-    checkNotReplayed(this.#context, presented, false)
-  }
-
-  mayBeApproved({ time }: PresentedPayment): boolean {
-    return !this.isStoreChecked && time <= this.#context.uncheckedUpTo
-  }
-
-  checkUnanswered(payment: PresentedPayment): void {
-    checkUnanswered(this.#context, payment)
-  }
-
-  get isStoreChecked(): boolean {
-    return this.#context.uncheckedUpTo === 0
-  }
-
-  salesWindowEnd({ time }: PresentedPayment): number | undefined {
-    const { store, salesWindow } = this.#context
-    return time <= store.recoveredAt() ? salesWindow.end() : undefined
-  }
-
-  vouchFor(user: string): Promise<boolean> {
-    return vouchFor(this.#context, user)
-  }
-
   restoreLostBlocks(user: string): void {
     this.#lostBlocks.restore(user)
   }
 
   noteBlockAnswered(user: string): void {
     this.#lostBlocks.noteAnswered(user)
-  }
-
-  perhapsPaidAt({ time }: PresentedPayment): readonly string[] | undefined {
-    return unaskedAbout(this.#context, time)
-  }
-
-  isFrozen(settlement: Settlement): boolean {
-    return isFrozen(this.#context.home, settlement)
   }
 
   async endConflict(bank: string, open: Settlement, mark: string, putPaid: () => readonly WriteOp[]): Promise<boolean> {

@@ -27,13 +27,13 @@ import { MupibError } from '../../../proto/errors.ts'
 import { readAuditorStatement, statementFromJson } from '../../../proto/payment/authorization.ts'
 import type { PresentedPayment } from '../../../proto/payment/payment.ts'
 import { storeLost, type Transfer } from '../../../proto/statements.ts'
-import { CertificateChecks } from '../../common/http/identity.ts'
+import { CertificateChecks } from '../../platform/http/identity.ts'
 import type { Authorizations, SignedAuthorization } from '../authorization/authorizations.ts'
 import { factsOf, staticRefusal } from '../authorization/check.ts'
 import { totalOf } from '../authorization/exposure.ts'
 import type { Presented, StoredPayment } from '../authorization/payment-store.ts'
 import type { Queues } from '../authorization/queues.ts'
-import type { Change, Context } from '../context.ts'
+import type { AuditorContext, Change } from '../context.ts'
 import type { AuditorHome } from '../home.ts'
 import type { LostPayment } from '../recovery-hooks.ts'
 import { wholeShareOf } from '../settlement/rules.ts'
@@ -41,9 +41,8 @@ import type { Settlements } from '../settlement/settlements.ts'
 import { signedOf, transactionsOf } from '../store.ts'
 import type { Corrections } from './corrections.ts'
 import { type DoubtedApprovals, isBelated } from './doubted-approvals.ts'
-import { checkNotReplayed, checkUnanswered } from './guards.ts'
 import { hasLastStatement } from './last-statement.ts'
-import { unaskedAbout } from './unasked-banks.ts'
+import { unaskedBanksFor } from './unasked-banks.ts'
 
 interface LostPaymentParts {
   readonly queues: Queues
@@ -66,6 +65,7 @@ interface Outcome {
   readonly isDoubted?: boolean
 }
 
+// Limit: An auditor that has lost its store bears the loss of a lost sale whose tokens expire within a minute of its return.
 /** How long the ledger may take to decide a block, in milliseconds. */
 const decisionMsMax = 60_000
 
@@ -73,7 +73,7 @@ const decisionMsMax = 60_000
  * Returns whether a block would be decided before the tokens expire. Expired tokens bring no money, and a block with
  * them would be evidence against the auditor.
  */
-const isInTime = ({ tokens }: PresentedPayment): boolean =>
+export const isInTime = (tokens: PresentedPayment['tokens']): boolean =>
   tokens.every(({ group }) => Date.now() + decisionMsMax < group.expiry)
 
 /**
@@ -114,7 +114,7 @@ export function paysVendor(
 }
 
 /** Returns whether a lost store has paid for a payment that this one has given up, and has not booked. */
-export function isUnbooked({ home, store, money }: Context, { payload, signer, amount }: Transfer): boolean {
+export function isUnbooked({ home, store, money }: AuditorContext, { payload, signer, amount }: Transfer): boolean {
   if (store.payments.authorization(payload)?.statement.reason !== storeLost || money.settlement(payload)) return false
   const stored = store.payments.presented(payload)
   // A transfer for an unknown payment or under a retired key may be a thief's, and must not become a settlement.
@@ -134,31 +134,31 @@ const isApproval = (shown: unknown): boolean =>
   shown !== undefined && statementFromJson('authorization', shown).statement.answer === 'approved'
 
 export class LostPayments {
-  readonly #context: Context
+  readonly #context: AuditorContext
   readonly #parts: LostPaymentParts
   /** Knows of no revocations: a user who paid before the store was lost may have been revoked since. */
   readonly #formerChecks: CertificateChecks
 
-  constructor(context: Context, parts: LostPaymentParts) {
+  constructor(context: AuditorContext, parts: LostPaymentParts) {
     this.#context = context
     this.#parts = parts
     this.#formerChecks = new CertificateChecks(context.home.roots)
   }
 
-  /** See `RecoveryHooks.findLost`. */
+  /** See `AuditorRecoveryHooks.findLost`. */
   find(digest: Digest, presented: Presented, vendor: Certificate): LostPayment | undefined {
     const outcome = this.#outcomeOf(digest, presented, vendor)
     if (!outcome) return undefined
-    const context = this.#context
+    const { guards, store } = this.#context
     const { payment, certificate } = presented
     return {
       isApproved: outcome.approval !== undefined,
       // Validity in time is not checked: the time of acceptance is lost, and the user chooses the payment's own date.
       checkUser: () => this.#formerChecks.check(certificate, ['user'], undefined),
       checkAnswerable() {
-        if (!outcome.approval) checkNotReplayed(context, presented, true)
+        if (!outcome.approval) guards.checkNotReplayed(presented, true)
         // Once the store has an answer to this payment, the bank's transfer for it would no longer reveal an old copy.
-        if (outcome.isDoubted && payment.time > context.store.recoveredAt()) checkUnanswered(context, payment)
+        if (outcome.isDoubted && payment.time > store.recoveredAt()) guards.checkUnanswered(payment)
       },
       restore: stored => this.#restore(digest, outcome, presented, stored, vendor),
     }
@@ -233,7 +233,7 @@ export class LostPayments {
     if (staticRefusal(payment, home) || payment.time > Date.now() + home.genesis.timing.paymentMs) return false
     // If the auditor has told a restored wallet that its tokens are unused, the wallet may have spent them again, and
     // this payment would get its user charged.
-    return isInTime(payment) && payment.time > store.vouchedUpTo(toHex(payment.holder))
+    return isInTime(payment.tokens) && payment.time > store.vouchedUpTo(toHex(payment.holder))
   }
 
   /**
@@ -265,7 +265,7 @@ export class LostPayments {
     const facts = factsOf(payment, home)
     const worth = totalOf(facts.worth)
     const known = authorizations.known(digest)
-    const perhapsPaidAt = unaskedAbout(this.#context, payment.time)
+    const perhapsPaidAt = unaskedBanksFor(this.#context, payment.time)
     if (!approval) {
       const declined =
         known?.statement.answer === 'declined'

@@ -21,11 +21,12 @@ import { MupibError } from '../../../proto/errors.ts'
 import { FieldReader } from '../../../proto/field-reader.ts'
 import { readAuditorStatement, statementFromJson } from '../../../proto/payment/authorization.ts'
 import type { SignedStatement, Transfer } from '../../../proto/statements.ts'
-import { type CallerIdentity, replyBytes, signedCall } from '../../common/http/client.ts'
-import { clockSkewMsMax } from '../../common/http/signed-http.ts'
-import { serviceNamed } from '../../common/party/services.ts'
-import { toMupibError } from '../../common/runtime/errors.ts'
-import { transfersPerPage } from '../../common/runtime/parts.ts'
+import { bankRequests } from '../../party/requests/bank.ts'
+import { serviceNamed } from '../../party/services.ts'
+import { type CallerIdentity, replyBytes, signedCall } from '../../platform/http/client.ts'
+import { clockSkewMsMax } from '../../platform/http/signed-http.ts'
+import { toMupibError } from '../../platform/runtime/errors.ts'
+import { transfersPerPage } from '../../platform/runtime/parts.ts'
 import type { AuditorHome } from '../home.ts'
 import type { Settlement } from '../settlement/money-tables.ts'
 import { isRoundedShare } from '../settlement/rules.ts'
@@ -53,9 +54,14 @@ export function readPaid(home: AuditorHome, bank: string, value: unknown): Paid 
   return readAuditorStatement('transfer', value, home, home.name, payload)
 }
 
-async function ask(caller: CallerIdentity, home: AuditorHome, bank: string, query: string): Promise<Paid[]> {
+async function ask(
+  caller: CallerIdentity,
+  home: AuditorHome,
+  bank: string,
+  query: Parameters<typeof bankRequests.transfers>[0],
+): Promise<Paid[]> {
   const peer = serviceNamed(home.servicesFile, bank, 'bank')
-  const reply = await signedCall(caller, peer, 'GET', `/transfers${query}`)
+  const reply = await signedCall(caller, peer, ...bankRequests.transfers(query))
   const transfers = new FieldReader(reply, `the reply of ${bank}`, 'malformed').array('transfers', transfersPerPage)
   return transfers.map(value => readPaid(home, bank, value))
 }
@@ -69,7 +75,7 @@ export async function recallTransfers(caller: CallerIdentity, home: AuditorHome,
   const peer = serviceNamed(home.servicesFile, bank, 'bank')
   // The clock of a lost store may have been ahead.
   const recallUpTo = upTo + clockSkewMsMax
-  await signedCall(caller, peer, 'POST', '/transfers', { transfers: [], recallUpTo }).catch(error => {
+  await signedCall(caller, peer, ...bankRequests.transfer({ body: { transfers: [], recallUpTo } })).catch(error => {
     if (toMupibError(error).code !== 'no_account') throw error
   })
 }
@@ -82,7 +88,7 @@ export async function recallTransfers(caller: CallerIdentity, home: AuditorHome,
 export async function* paidTransfers(caller: CallerIdentity, home: AuditorHome, bank: string): AsyncGenerator<Paid> {
   let last = ''
   for (;;) {
-    const page = await ask(caller, home, bank, last === '' ? '' : `?after=${last}`)
+    const page = await ask(caller, home, bank, last === '' ? {} : { after: last })
     if (page.length === 0) return
     for (const transfer of page) {
       const { payload } = transfer.statement
@@ -95,7 +101,7 @@ export async function* paidTransfers(caller: CallerIdentity, home: AuditorHome, 
 
 /** Returns the transfer that a bank has paid for a payment, if any. Throws like `paidTransfers`. */
 export async function paidTransfer(caller: CallerIdentity, home: AuditorHome, bank: string, payment: Digest) {
-  const paid = await ask(caller, home, bank, `?payment=${payment}`)
+  const paid = await ask(caller, home, bank, { payment })
   return paid.find(({ statement }) => statement.payload === payment)
 }
 
@@ -108,4 +114,4 @@ export const newestTransfers = (
   home: AuditorHome,
   bank: string,
   before: number,
-): Promise<Paid[]> => ask({ ...caller, replyBytesMax: replyBytes.short }, home, bank, `?newestBefore=${before}`)
+): Promise<Paid[]> => ask({ ...caller, replyBytesMax: replyBytes.short }, home, bank, { newestBefore: before })

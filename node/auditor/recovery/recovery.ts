@@ -21,19 +21,19 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { toHex } from '../../../proto/bytes.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import type { SignedStatement, Transfer } from '../../../proto/statements.ts'
-import type { CertificateChecks } from '../../common/http/identity.ts'
-import type { LedgerClient } from '../../common/ledger-client/types.ts'
-import { identityOf } from '../../common/party/party-home.ts'
-import { toMupibError } from '../../common/runtime/errors.ts'
-import type { Change, Context } from '../context.ts'
+import type { LedgerClient } from '../../party/ledger-client/types.ts'
+import { identityOf } from '../../party/party-home.ts'
+import type { CertificateChecks } from '../../platform/http/identity.ts'
+import { toMupibError } from '../../platform/runtime/errors.ts'
+import type { AuditorContext, Change } from '../context.ts'
 import type { AuditorHome } from '../home.ts'
 import type { LostBlock, TakenPayment } from '../store.ts'
+import type { Corrections } from './corrections.ts'
 import { isBelated } from './doubted-approvals.ts'
 import { banksWithLastStatement, lastTransfers } from './last-statement.ts'
 import { type PaidByPayment, type RulingParts, recoverBlock } from './lost-blocks.ts'
 import { isUnbooked, paysVendor } from './lost-payments.ts'
-import { paidTransfers, recallTransfers } from './paid-transfers.ts'
-import { bookRoundedUp, isRoundedUp } from './unasked-banks.ts'
+import { isShare, type Paid, paidTransfers, recallTransfers } from './paid-transfers.ts'
 
 interface RecoveryParts extends RulingParts {
   readonly checks: CertificateChecks
@@ -44,10 +44,10 @@ interface RecoveryParts extends RulingParts {
  * stays out of the books, so that reconciling reveals the theft. Only the auditor's own bank counts, since any other
  * could list transfers that it never paid.
  */
-const isStray = ({ home, money }: Context, transfer: Transfer): boolean =>
+const isStray = ({ home, money }: AuditorContext, transfer: Transfer): boolean =>
   transfer.bank === home.own.bank && home.members.isRevoked(transfer.signer) && !money.isOrdered(transfer)
 
-const isMissing = (context: Context, transfer: Transfer): boolean =>
+const isMissing = (context: AuditorContext, transfer: Transfer): boolean =>
   !context.store.payments.hasFinalAnswer(transfer.payload) ||
   isUnbooked(context, transfer) ||
   isStray(context, transfer)
@@ -57,7 +57,7 @@ const isMissing = (context: Context, transfer: Transfer): boolean =>
  * removed or is named in `without`. Throws `usage` if `without` names the auditor's own bank, which must always answer.
  */
 export async function recoverStore(
-  context: Context,
+  context: AuditorContext,
   client: LedgerClient,
   parts: RecoveryParts,
   without: readonly string[],
@@ -97,7 +97,7 @@ export async function recoverStore(
   const strays = unknown.filter(({ statement }) => isStray(context, statement))
   const strayRows = await money.replaceStrays(home.own.bank, strays)
   await context.write([
-    ...(await bookRoundedUp(context, parts.corrections, unknown)),
+    ...(await bookRoundUps(context, parts.corrections, unknown)),
     ...unbooked.map(transfer => bookPaid(parts, transfer)),
     ...elsewhere.flatMap(transfer => restoreTransfer(parts, transfer)),
     ...(await forgetWaiting(context, parts, paid)),
@@ -117,14 +117,14 @@ export async function recoverStore(
 }
 
 /** Returns the transfers that a bank has paid and the store lacks. Throws `unreachable` and the like. */
-async function paidBefore(context: Context, { checks }: RecoveryParts, bank: string) {
+async function paidBefore(context: AuditorContext, { checks }: RecoveryParts, bank: string) {
   const { home } = context
   try {
     const unknown: SignedStatement<Transfer>[] = []
     // Collect only the transfers that the store lacks. An old copy knows most of them, and millions would not fit into
     // memory.
     for await (const transfer of paidBy(home, checks, bank))
-      if (isMissing(context, transfer.statement) || isRoundedUp(context, transfer)) unknown.push(transfer)
+      if (isMissing(context, transfer.statement) || isUnbookedRoundUp(context, transfer)) unknown.push(transfer)
     return unknown
   } catch (error) {
     const { code, message } = toMupibError(error)
@@ -150,7 +150,7 @@ function adviceOnSilent({ own, members }: AuditorHome, bank: string): string {
 }
 
 /** Returns blocks that are undecided in an old copy although the ledger has later ones. */
-function openBlocksBefore({ store }: Context, lost: readonly LostBlock[]): LostBlock[] {
+function openBlocksBefore({ store }: AuditorContext, lost: readonly LostBlock[]): LostBlock[] {
   const names = new Set(lost.map(({ user, number }) => `${user} ${number}`))
   return [...new Set(lost.map(({ user }) => user))].flatMap(user => {
     const number = (store.user(user)?.last.number ?? 0) + 1
@@ -179,7 +179,11 @@ function bookPaid({ corrections }: RulingParts, transfer: SignedStatement<Transf
  * Forgets the unanswered payments that an old copy holds outside blocks. The lost store may have answered them since,
  * so they are treated like payments that the copy never saw. Those that a bank has paid for stay, and are queued.
  */
-async function forgetWaiting({ store, home }: Context, parts: RecoveryParts, paid: PaidByPayment): Promise<Change[]> {
+async function forgetWaiting(
+  { store, home }: AuditorContext,
+  parts: RecoveryParts,
+  paid: PaidByPayment,
+): Promise<Change[]> {
   const changes: Change[] = []
   for (const user of await store.users()) {
     const inBlock = store.block(user, store.user(user)!.last.number + 1)?.sequences ?? []
@@ -200,4 +204,40 @@ async function forgetWaiting({ store, home }: Context, parts: RecoveryParts, pai
     }
   }
   return changes
+}
+
+/**
+ * Returns whether a transfer is a round-up that the books lack. If a vendor's share of a sale is less than one minor
+ * unit, a recovery rounds it down to 0, and restores the sale without a transfer. But the lost store may have rounded it
+ * up, and paid that unit at an unasked bank (unasked-banks.ts). Such a sale has no frozen transfer, so no ruling makes
+ * the auditor ask that bank. The auditor learns of the unit only if the bank lists it in a later recovery.
+ */
+function isUnbookedRoundUp({ store, money }: AuditorContext, paid: Paid): boolean {
+  const { bank, payload } = paid.statement
+  const unaskedUpTo = store.unaskedUpTo(bank)
+  const settlement = unaskedUpTo > 0 ? money.settlement(payload) : undefined
+  if (!settlement || settlement.transfer || !isShare(paid, settlement)) return false
+  return store.payments.presented(payload)!.payment.time <= unaskedUpTo
+}
+
+/**
+ * Books the round-ups among the transfers that banks have listed. Also marks the books of all blocks of their users as
+ * stale, so that the auditor computes them again with these transfers.
+ */
+async function bookRoundUps(
+  context: AuditorContext,
+  corrections: Corrections,
+  listed: readonly Paid[],
+): Promise<Change[]> {
+  const { store, money } = context
+  const roundUps = new Map(
+    listed.filter(paid => isUnbookedRoundUp(context, paid)).map(paid => [paid.statement.payload, paid]),
+  )
+  const users = new Set([...roundUps.keys()].map(payload => toHex(store.payments.presented(payload)!.payment.holder)))
+  const staleMarks: Change[] = []
+  for (const user of users)
+    for await (const { number } of money.blockBooks(user))
+      staleMarks.push({ operations: [money.putStaleBooks(user, number, true)] })
+  const booked = [...roundUps].map(([payload, paid]) => corrections.replace(money.settlement(payload)!, paid, []))
+  return [...staleMarks, ...booked]
 }

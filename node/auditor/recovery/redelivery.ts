@@ -16,15 +16,18 @@
 // 100,000, and new orders wait behind up to 110,000 of them. An order that the bank refuses, or that is frozen, keeps
 // its place in the portion until it is resolved. If the auditor restarts meanwhile, it no longer counts the open
 // orders, and adds another portion to them.
+
 import { setTimeout as pause } from 'node:timers/promises'
 import { MupibError } from '../../../proto/errors.ts'
 import { FieldReader } from '../../../proto/field-reader.ts'
-import { type CallerIdentity, type Peer, signedCall } from '../../common/http/client.ts'
-import { countTextMax } from '../../common/http/schemas.ts'
-import { clockSkewMsMax } from '../../common/http/signed-http.ts'
-import { KeyedMutex } from '../../common/runtime/mutex.ts'
-import type { WriteOp } from '../../common/storage/database.ts'
-import type { Context } from '../context.ts'
+import { bankRequests } from '../../party/requests/bank.ts'
+import { type CallerIdentity, type Peer, signedCall } from '../../platform/http/client.ts'
+import type { HttpCall } from '../../platform/http/request.ts'
+import { countTextMax } from '../../platform/http/schemas.ts'
+import { clockSkewMsMax } from '../../platform/http/signed-http.ts'
+import { KeyedMutex } from '../../platform/runtime/mutex.ts'
+import type { WriteOp } from '../../platform/storage/database.ts'
+import type { AuditorContext } from '../context.ts'
 import type { BankLink, Reply } from '../recovery-hooks.ts'
 import type { Confirmed } from '../settlement/money-store.ts'
 import type { OpenRedemption, TimeSpan } from '../settlement/money-tables.ts'
@@ -51,7 +54,7 @@ const fieldsOf = (reply: unknown): FieldReader => new FieldReader(reply, "the ba
  * @param wereConfirmed false if the auditor had only presumed that the bank had paid them
  */
 export async function reopenOrders(
-  context: Context,
+  context: AuditorContext,
   outbox: Outbox,
   bank: string,
   orders: readonly Confirmed[],
@@ -77,7 +80,7 @@ export async function reopenOrders(
 }
 
 export class Redelivery implements BankLink {
-  readonly #context: Context
+  readonly #context: AuditorContext
   readonly #caller: CallerIdentity
   readonly #outbox: Outbox
   /**
@@ -88,18 +91,18 @@ export class Redelivery implements BankLink {
   /** When each bank's history may be read again, by the monotonic clock. */
   readonly #restsUntil = new Map<string, number>()
 
-  constructor(context: Context, outbox: Outbox) {
+  constructor(context: AuditorContext, outbox: Outbox) {
     this.#context = context
     this.#caller = outbox.caller
     this.#outbox = outbox
   }
 
-  async order<Result>(peer: Peer, path: string, body: object): Promise<Reply<Result>> {
+  async order<Result>(peer: Peer, call: HttpCall): Promise<Reply<Result>> {
     const expected = this.#context.money.bankStart(peer.name) ?? 0
     // Count revocations before sending. A thief's reply may be handled only after the revocation, and must not pass for
     // the first reply since then.
     const revoked = this.#context.home.members.revokedCount(peer.name)
-    const fields = fieldsOf(await signedCall(this.#caller, peer, 'POST', path, body))
+    const fields = fieldsOf(await signedCall(this.#caller, peer, ...call))
     // Refuse a start at 0. It would not be stored, and the outbox does not contact a bank without a stored start after
     // a revocation.
     const startedAt = fields.integer('startedAt', 1, countTextMax)
@@ -164,7 +167,9 @@ export class Redelivery implements BankLink {
   async #noteLoss(peer: Peer, known: number, startedAt: number, revoked?: number): Promise<void> {
     const { money } = this.#context
     const bank = peer.name
-    const starts = revoked ? undefined : fieldsOf(await signedCall(this.#caller, peer, 'GET', `/starts?after=${known}`))
+    const starts = revoked
+      ? undefined
+      : fieldsOf(await signedCall(this.#caller, peer, ...bankRequests.starts({ after: known })))
     // Allow for clock skew. The bank would have refused the request if the two clocks had differed by more.
     const lostFrom = Math.max(0, (starts?.integer('booksUpTo', 0, countTextMax) ?? 0) - clockSkewMsMax)
     const restMs = (this.#restsUntil.get(bank) ?? 0) - performance.now()

@@ -11,7 +11,7 @@
 //
 // Limit: Each sale that a till presents again gives the tills 50 ms more. So a vendor who presents its sales slowly can
 // keep users waiting for their tokens by 50 ms for each sale that it has ever made.
-import { timerMsUntil } from '../../common/runtime/timers.ts'
+import { timerMsUntil } from '../../platform/runtime/timers.ts'
 import type { AuditorStore } from '../store.ts'
 
 /**

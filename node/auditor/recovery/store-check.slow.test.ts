@@ -6,7 +6,7 @@ import { type Authorization, signStatement } from '../../../proto/statements.ts'
 import { keyOf } from '../../../proto/testing/fixtures.ts'
 import { AccountStore } from '../../bank/accounts/account-store.ts'
 import type { Bank } from '../../bank/bank.ts'
-import { MemberNews } from '../../common/party/members/member-news.ts'
+import { MemberNews } from '../../party/members/member-news.ts'
 import { endMember, openAccount } from '../../testing/parties/bank.ts'
 import { keepCopy, payWith, restoreCopy, wipe, writeHome } from '../../testing/parties/homes.ts'
 import { PartyWorld, type ServedTill } from '../../testing/parties/party-world.ts'
@@ -77,7 +77,7 @@ it('is refused, and again while the bank is away', async () => {
   await buy(3n)
   await expect(world.restartAuditor(restoreCopy)).rejects.toMatchObject(behind)
   world.address('bank', 'http://127.0.0.1:9')
-  await expect(Auditor.open({ home: auditor.home })).rejects.toMatchObject(behind)
+  await expect(Auditor.open({ extensions: [], home: auditor.home })).rejects.toMatchObject(behind)
 })
 
 it('checks no more transfers than a bank has reason to show', async () => {
@@ -212,7 +212,7 @@ it('takes an empty store for a new one once the bank is back, so that tills brin
   const { context } = auditor
   const stall = Stall.after(context.store, vi.spyOn(context.store, 'putRecovery'))
   bankIsBack()
-  await stall.holdsUp(until(() => context.uncheckedUpTo === 0))
+  await stall.holdsUp(until(() => context.guards.uncheckedUpTo === 0))
   await isChecked()
   expect(auditor.context.store.recoveredAt()).toBeGreaterThan(0)
 })

@@ -15,15 +15,16 @@
 // tills keep those sales open.
 
 import { MupibError } from '../../../proto/errors.ts'
+import { counted } from '../../../proto/formatting.ts'
 import { statementFromJson, statementJsonOf } from '../../../proto/payment/authorization.ts'
 import { storeLost, type Transfer } from '../../../proto/statements.ts'
-import type { CallerIdentity } from '../../common/http/client.ts'
-import type { CertificateChecks } from '../../common/http/identity.ts'
-import { identityOf } from '../../common/party/party-home.ts'
-import { toMupibError } from '../../common/runtime/errors.ts'
-import { retryUntil } from '../../common/runtime/retry.ts'
-import type { WriteOp } from '../../common/storage/database.ts'
-import type { Context } from '../context.ts'
+import { identityOf } from '../../party/party-home.ts'
+import type { CallerIdentity } from '../../platform/http/client.ts'
+import type { CertificateChecks } from '../../platform/http/identity.ts'
+import { toMupibError } from '../../platform/runtime/errors.ts'
+import { retryUntil } from '../../platform/runtime/retry.ts'
+import type { WriteOp } from '../../platform/storage/database.ts'
+import type { AuditorContext } from '../context.ts'
 import { isUnbooked, ownStatement } from './lost-payments.ts'
 import { newestTransfers } from './paid-transfers.ts'
 import { possibleFormerBanks } from './unasked-banks.ts'
@@ -44,7 +45,7 @@ const behind = (what: string): MupibError =>
   })
 
 export class StoreCheck {
-  readonly #context: Context
+  readonly #context: AuditorContext
   readonly #closing = new AbortController()
   readonly #caller: CallerIdentity
   /**
@@ -60,7 +61,7 @@ export class StoreCheck {
   /** True once a loss is proved. The auditor keeps running until it has stored that fact. */
   #isBehind = false
 
-  constructor(context: Context, checks: CertificateChecks) {
+  constructor(context: AuditorContext, checks: CertificateChecks) {
     this.#context = context
     this.#recoveredAt = context.store.recoveredAt()
     this.#caller = { identity: identityOf(context.home), checks, limitMs: bankMsMax, signal: this.#closing.signal }
@@ -72,11 +73,11 @@ export class StoreCheck {
     const { store, home } = context
     this.#isInDoubt = true
     const { length } = await store.lostBlocks()
-    if (length > 0) throw behind(`the ledger has ${length} blocks of this auditor that its store lacks`)
+    if (length > 0) throw behind(`the ledger has ${counted(length, 'block')} of this auditor that its store lacks`)
     if (store.recovery()?.isComplete === false)
       throw behind('this store was found to be behind, and no recovery has finished')
     if (!(await this.#askOwnBank())) {
-      context.uncheckedUpTo = Date.now() + home.genesis.timing.driftMs
+      context.guards.uncheckedUpTo = Date.now() + home.genesis.timing.driftMs
       const unchecked = store.putUncheckedSince(store.uncheckedSince() ?? Date.now())
       await context.write([{ operations: [unchecked, ...this.#putUnasked()] }])
       this.#keepAsking(bankMsMax, () => this.#askOwnBank())
@@ -108,7 +109,7 @@ export class StoreCheck {
       ...this.#putUnasked(),
     ]
     if (operations.length > 0) await context.write([{ operations }])
-    if (!this.#isBehind) context.uncheckedUpTo = 0
+    if (!this.#isBehind) context.guards.uncheckedUpTo = 0
     return true
   }
 
@@ -146,7 +147,7 @@ export class StoreCheck {
   async #noteBehind(what: string): Promise<MupibError> {
     const { store } = this.#context
     this.#isBehind = true
-    this.#context.uncheckedUpTo = anyTime
+    this.#context.guards.uncheckedUpTo = anyTime
     await this.#context.write([{ operations: [store.putRecovery({ at: store.recoveredAt(), isComplete: false })] }])
     return behind(what)
   }

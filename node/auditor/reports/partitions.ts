@@ -8,7 +8,7 @@ import * as fs from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { MupibError } from '../../../proto/errors.ts'
-import { toMupibError } from '../../common/runtime/errors.ts'
+import { toMupibError } from '../../platform/runtime/errors.ts'
 
 /** Rows must survive JSON. */
 export interface Partitioned<Row> {

@@ -5,8 +5,8 @@ import type { Digest } from '../../../proto/crypto/hash.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import type { PresentedPayment } from '../../../proto/payment/payment.ts'
 import { isoTime } from '../../../proto/time.ts'
-import type { Span } from '../../common/party/journal/entries.ts'
-import { inTurns } from '../../common/runtime/timers.ts'
+import type { Span } from '../../party/journal/entries.ts'
+import { inTurns } from '../../platform/runtime/timers.ts'
 import type { Auditor } from '../auditor.ts'
 import type { Listed } from '../authorization/payment-store.ts'
 import { transactionsOf } from '../store.ts'
@@ -21,15 +21,17 @@ export interface PaymentsQuery extends Span {
 const paymentsPerPage = 500
 
 /** `verdict` is `valid`, or the reasons why tokens were not. `block` is the number of the user's token block. */
-interface Decided {
+export interface PaymentVerdicts {
   readonly verdict: string
   readonly block: number
+  /** The verdict on each token, such as `11`. */
+  readonly verdicts: readonly string[]
 }
 
 /** Returns a function that finds a payment's verdict. It reads each token block only once. */
 export function verdictFinder({ context: { store } }: Auditor) {
-  const [read, verdicts] = [new Set<string>(), new Map<Digest, Decided>()]
-  return async (digest: Digest, { holder, tokens }: PresentedPayment): Promise<Decided | undefined> => {
+  const [read, verdicts] = [new Set<string>(), new Map<Digest, PaymentVerdicts>()]
+  return async (digest: Digest, { holder, tokens }: PresentedPayment): Promise<PaymentVerdicts | undefined> => {
     const { bank, publication } = tokens[0]!.group
     const blocks = verdicts.has(digest) ? [] : await store.blocksWith(bank, publication, toHex(holder))
     for await (const { user, number } of inTurns(blocks)) {
@@ -37,12 +39,21 @@ export function verdictFinder({ context: { store } }: Auditor) {
       read.add(`${user} ${number}`)
       for (const { payload, tokens: judged } of stored ? transactionsOf(stored) : []) {
         const faults = new Set(judged.filter(({ verdict }) => verdict !== '11').map(({ reason }) => reason))
-        if (!verdicts.has(payload)) verdicts.set(payload, { verdict: [...faults].join(', ') || 'valid', block: number })
+        const decided = { verdict: [...faults].join(', ') || 'valid', verdicts: judged.map(({ verdict }) => verdict) }
+        if (!verdicts.has(payload)) verdicts.set(payload, { ...decided, block: number })
       }
       if (verdicts.has(digest)) break
     }
     return verdicts.get(digest)
   }
+}
+
+/** Returns what the ledger has decided about a payment. It has no fields if the payment is in no decided block. */
+export async function verdictsOf(auditor: Auditor, digest: Digest): Promise<Partial<PaymentVerdicts>> {
+  // A decided block leaves the queue before its answer can be read from the store.
+  await auditor.context.written()
+  const payment = auditor.context.store.payments.presented(digest)?.payment
+  return (payment && (await verdictFinder(auditor)(digest, payment))) ?? {}
 }
 
 /** Lists a page of a user's payments under all its keys, or of a vendor's. */
@@ -71,6 +82,7 @@ export async function paymentsPage(auditor: Auditor, query: PaymentsQuery) {
     if (vendor !== undefined && payment?.details.vendor !== vendor) continue
     const holder = payment && toHex(payment.holder)
     const { answer = 'pending', reason } = payments.authorization(digest)?.statement ?? {}
+    const decided = payment && (await verdictOf(digest, payment))
     rows.push({
       time: isoTime(time),
       payment: digest,
@@ -80,7 +92,7 @@ export async function paymentsPage(auditor: Auditor, query: PaymentsQuery) {
       price: payment?.details.price,
       outcome: answer,
       ...(reason && { reason }),
-      ...(payment && (await verdictOf(digest, payment))),
+      ...(decided && { verdict: decided.verdict, block: decided.block }),
     })
   }
   const last = page[paymentsPerPage - 1]

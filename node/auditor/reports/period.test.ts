@@ -1,12 +1,12 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import { sha256Hex } from '../../../proto/crypto/hash.ts'
-import { localCalls } from '../../common/http/operation.ts'
-import { createMemoryDatabase } from '../../common/storage/memory-database.ts'
+import { localCalls } from '../../platform/http/operation.ts'
+import { createMemoryDatabase } from '../../platform/storage/memory-database.ts'
 import { AuditorWorld } from '../../testing/parties/auditor.ts'
 import { openAccount } from '../../testing/parties/bank.ts'
 import type { Auditor } from '../auditor.ts'
 import { auditorOperations } from '../operations.ts'
-import { booking, saleBooking } from '../settlement/journal.ts'
+import { rebook, saleBooking } from '../settlement/journal.ts'
 
 let world: AuditorWorld
 let auditor: Auditor
@@ -121,8 +121,8 @@ it('books a later change in the later period, and once although two reports ask 
   const [{ payment }] = (await ask().payments({ user: user.key })).payments
   const [closed, before] = [await ask().period({ end: middle }), money.settlement(payment)]
   const [start, cancelled] = [await boundary(), { ...before, transfer: undefined }]
-  const row = booking(money.putSettlement(cancelled), saleBooking(cancelled), saleBooking(before))
-  await auditor.context.write([{ operations: [row, money.putStaleBooks(user.key, 1, true)] }])
+  const rows = [money.putSettlement(cancelled), ...rebook(saleBooking(cancelled), saleBooking(before))]
+  await auditor.context.write([{ operations: [...rows, money.putStaleBooks(user.key, 1, true)] }])
   const [period] = await Promise.all([ask().period({ start }), ask().period({ start })])
   const kinds = (await ask().entries(period)).map(({ kind }) => kind)
   expect(kinds).toEqual(['sale_reversal', 'sale', 'verdict_reversal', 'verdict'])
@@ -139,8 +139,8 @@ it.for(['flush', 'unfreeze', 'windUp'])(
     const [{ payment }] = (await ask().payments({ user: user.key })).payments
     const correct = async () => {
       const [before, cancelled] = [money.settlement(payment), { ...money.settlement(payment), transfer: undefined }]
-      const row = booking(money.putSettlement(cancelled), saleBooking(cancelled), saleBooking(before))
-      await auditor.context.write([{ operations: [row, money.putStaleBooks(user.key, 1, true)] }])
+      const rows = [money.putSettlement(cancelled), ...rebook(saleBooking(cancelled), saleBooking(before))]
+      await auditor.context.write([{ operations: [...rows, money.putStaleBooks(user.key, 1, true)] }])
     }
     vi.spyOn(auditor.frozen, 'rule').mockImplementation(correct)
     vi.spyOn(auditor.bankWindUp, 'run').mockImplementation(() => correct().then(() => ({})))
@@ -155,8 +155,8 @@ it('reads no more rows for its books after many sales than after few', async () 
   const operations = Array.from({ length: 5_000 }, (_, at) => {
     const about = { payload: sha256Hex(Buffer.from(`${at}`)), vendor: 'ab'.repeat(32), vendorName: 'shop' }
     const sale = { ...about, worth: 2n, withholdingBp: 0, due: 0n, time: 1, transfer: undefined }
-    return booking(money.putSettlement(sale), saleBooking(sale), undefined)
-  })
+    return [money.putSettlement(sale), saleBooking(sale)]
+  }).flat()
   await auditor.context.write([{ operations }])
   let rows = 0
   const iterate = database.iterate.bind(database)

@@ -3,24 +3,24 @@
 // A transfer counts as paid when the auditor orders it, and valid tokens count as received with their verdict. So
 // `assets:banks` is ahead of the banks' own books by the orders that are open.
 
-import { countOf } from '../../common/party/journal/calendar.ts'
+import { countOf } from '../../party/journal/calendar.ts'
 import {
   type EntryRange,
   entriesPerPage,
   isShiftedBy,
   type JournalEntry,
   type JournalPeriod,
-  type Posting,
+  type JournalPosting,
   type Span,
-} from '../../common/party/journal/entries.ts'
+} from '../../party/journal/entries.ts'
 import type { Auditor } from '../auditor.ts'
-import { figuresOf, reversed, type Total, type Totals } from '../settlement/journal.ts'
+import { figuresOf, type JournalTotals, reversed, type Total } from '../settlement/journal.ts'
 
 /** After the loss of a store, the auditor may know only a vendor's key, or nothing. */
 const vendorOf = ({ name, vendor }: Total): string => name || vendor || '(unknown)'
 
 /** Returns the postings of an entry. For a total, they are the sums of its entries' postings. */
-function postingsOf(total: Total): Posting[] {
+function postingsOf(total: Total): JournalPosting[] {
   if (total.kind === 'sale') {
     const { worth, paid } = figuresOf('sale', total)
     return [
@@ -51,7 +51,7 @@ function postingsOf(total: Total): Posting[] {
   ]
 }
 
-type Around = Pick<JournalPeriod, 'after' | 'last' | 'counts'> & Record<'before' | 'upTo', Totals>
+type Around = Pick<JournalPeriod, 'after' | 'last' | 'counts'> & Record<'before' | 'upTo', JournalTotals>
 
 /** Returns the entries of a period, and the totals before and after them. */
 async function totalsAround(auditor: Auditor, span: Span): Promise<Around> {
@@ -70,7 +70,7 @@ export const isShifted = async ({ context }: Auditor, span: Span): Promise<boole
   isShiftedBy(span, await context.journal.recoveries())
 
 /** Returns the sums of a period's entries. */
-export async function totalsIn(auditor: Auditor, span: Span): Promise<Totals> {
+export async function totalsIn(auditor: Auditor, span: Span): Promise<JournalTotals> {
   const { before, upTo } = await totalsAround(auditor, span)
   for (const total of before.values()) upTo.add(reversed(total))
   return upTo
@@ -78,7 +78,7 @@ export async function totalsIn(auditor: Auditor, span: Span): Promise<Totals> {
 
 export async function journalPeriod(auditor: Auditor, span: Span): Promise<JournalPeriod> {
   const { before, upTo, ...range } = await totalsAround(auditor, span)
-  const balances = (totals: Totals): Posting[] => [...totals.values()].flatMap(postingsOf)
+  const balances = (totals: JournalTotals): JournalPosting[] => [...totals.values()].flatMap(postingsOf)
   return { ...range, opening: balances(before), closing: balances(upTo), isShifted: await isShifted(auditor, span) }
 }
 
@@ -97,7 +97,7 @@ export async function journalPage({ context }: Auditor, asked: EntryRange & Span
 }
 
 /** Returns the profit, and each vendor's sales, fees and pay under all its keys. */
-export function profitOf(totals: Totals) {
+export function profitOf(totals: JournalTotals) {
   const vendors = new Map<string, { name: string; payments: number; sales: bigint; fees: bigint; pay: bigint }>()
   for (const total of totals.of('sale')) {
     const [name, { payments, worth, paid }] = [vendorOf(total), figuresOf('sale', total)]

@@ -28,9 +28,21 @@ function purchaseJson({ trustTracker, context }: Auditor, digest: Digest): Recor
   }
 }
 
-/** `GET /purchases?since=NUMBER`. */
-export function newestPurchases(auditor: Auditor, since: number): Record<string, unknown> {
-  const { next, payments, verdictsMs } = auditor.context.newest.since(since)
+/** A search by vendor or by the beginning of a digest finds at most so many payments. */
+const foundMax = 60
+
+type PurchasesQuery = { since?: number | undefined; vendor?: string | undefined; begins?: string | undefined }
+
+/** `GET /purchases`. */
+export async function newestPurchases(
+  auditor: Auditor,
+  { since = 0, vendor, begins }: PurchasesQuery,
+): Promise<Record<string, unknown>> {
+  const { newest, store } = auditor.context
+  let { next, payments, verdictsMs } = newest.since(since)
+  if (begins) payments = await store.payments.beginningWith(begins, foundMax)
+  else if (vendor)
+    payments = (await store.payments.ofVendor(vendor, { limit: foundMax, reverse: true })).map(({ digest }) => digest)
   const purchases = payments.map(digest => purchaseJson(auditor, digest)).filter(purchase => purchase !== undefined)
   return { next, purchases, verdictsMs }
 }

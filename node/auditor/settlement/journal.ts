@@ -1,15 +1,15 @@
 // The auditor's journal: a numbered entry for each change of its money. Entries never change, so a closed period stays
 // as it was. If a recovery or a ruling changes a settlement or a block's books, a new entry reverses the earlier one.
 //
-// A row that changes money carries its bookings (`booking`), and `Context.write` stores them in the same write. Only
-// there do they get their numbers, so a crash leaves no gap. Now and then the journal also stores the totals of all its
+// A change of money lists its bookings beside its rows, and `AuditorContext.write` stores both in the same write. Only there
+// do bookings get their numbers, so a crash leaves no gap. Now and then the journal also stores the totals of all its
 // entries, so the totals up to any entry take few reads.
 
 import { bytesOfHex, Reader, toHex, Writer } from '../../../proto/bytes.ts'
-import { type Bound, Calendar } from '../../common/party/journal/calendar.ts'
-import type { EntryRange, Recovery } from '../../common/party/journal/entries.ts'
-import { type Codec, codec, column, table } from '../../common/party/table.ts'
-import type { Database, WriteOp } from '../../common/storage/database.ts'
+import { type Bound, Calendar } from '../../party/journal/calendar.ts'
+import type { EntryRange, RecoveryMark } from '../../party/journal/entries.ts'
+import { type Codec, codec, column, table } from '../../party/table.ts'
+import type { Database, WriteOp } from '../../platform/storage/database.ts'
 import type { Settlement, StoredBlockBooks } from './money-tables.ts'
 
 /** What each kind of entry counts. The order of kinds and of their figures is part of the stored format. */
@@ -40,7 +40,7 @@ export interface Booking extends Total {
 }
 
 /** `time` is in milliseconds since 1970. */
-export type Entry = Booking & { readonly time: number }
+export type AuditorEntry = Booking & { readonly time: number }
 
 export const figuresOf = <K extends Kind>(kind: K, total: Total | undefined) =>
   Object.fromEntries(figureNames[kind].map((name, at) => [name, total?.figures[at] ?? 0n])) as Record<
@@ -62,17 +62,15 @@ export const reversed = <T extends Total>(total: T): T => ({ ...total, figures: 
 
 const subjectOf = ({ kind, vendor, name }: Total): string => `${kind} ${vendor} ${name}`
 
-type BookingOp = WriteOp & { readonly bookings?: readonly Booking[] }
-
-/** Has a row book `now`, in place of what was booked for the row `before`. */
-export function booking(row: WriteOp, now: Booking, before: Booking | undefined): BookingOp {
-  if (!before) return { ...row, bookings: [now] }
+/** Returns the bookings that replace `before` with `now`: none if both book the same. */
+export function rebook(now: Booking, before: Booking | undefined): Booking[] {
+  if (!before) return [now]
   const isSame = subjectOf(before) === subjectOf(now) && String(before.figures) === String(now.figures)
-  return isSame ? row : { ...row, bookings: [reversed(before), now] }
+  return isSame ? [] : [reversed(before), now]
 }
 
 /** Totals by their kind and vendor. */
-export class Totals extends Map<string, Total> {
+export class JournalTotals extends Map<string, Total> {
   add({ kind, vendor, name, figures }: Total): void {
     const subject = subjectOf({ kind, vendor, name, figures })
     const sums = this.get(subject)?.figures
@@ -85,7 +83,7 @@ export class Totals extends Map<string, Total> {
   }
 }
 
-export const entryCodec: Codec<Entry> = {
+export const entryCodec: Codec<AuditorEntry> = {
   encode({ kind, time, reference, vendor, name, figures }) {
     const writer = new Writer(160).u8(kinds.indexOf(kind)).u64(time)
     return writer.bytes(bytesOfHex(reference)).bytes(bytesOfHex(vendor)).text(name).text(String(figures)).finish()
@@ -115,12 +113,12 @@ const recoveries = table(0x6e, [column.number], codec.number)
 /** Entries between two checkpoints: at least `least`, and more with many vendors, whose totals take more room. */
 const checkpointGap = { least: 1_024, perTotal: 16 } as const
 
-export class Journal {
+export class AuditorJournal {
   readonly calendar: Calendar
   readonly #database: Database
   /** These include the entries that are on their way to the disk. */
   #last = 0
-  #totals = new Totals()
+  #totals = new JournalTotals()
   #checkpoint = 0
 
   constructor(database: Database) {
@@ -135,15 +133,13 @@ export class Journal {
     this.#totals = await this.totalsUpTo({ last: this.#last, later: [] })
   }
 
-  /** Returns the rows that book what these rows carry. The caller writes them at once. */
-  rowsFor(operations: readonly BookingOp[]): WriteOp[] {
-    const rowsOf = (each: Booking): WriteOp[] =>
-      this.append({ ...each, time: this.calendar.firstDate(each.signedAt ?? Infinity) })
-    return operations.flatMap(({ bookings }) => bookings?.flatMap(rowsOf) ?? [])
+  /** Numbers and dates a booking, and returns its rows. The caller writes them at once. */
+  book(booking: Booking): WriteOp[] {
+    return this.append({ ...booking, time: this.calendar.firstDate(booking.signedAt ?? Infinity) })
   }
 
   /** Returns the rows for the next entry. The caller writes them at once. */
-  append(entry: Entry): WriteOp[] {
+  append(entry: AuditorEntry): WriteOp[] {
     const number = ++this.#last
     this.#totals.add(entry)
     const time = this.calendar.dateOf(entry.time)
@@ -169,18 +165,18 @@ export class Journal {
     return recoveries.put([at], booksUpTo)
   }
 
-  async recoveries(): Promise<Recovery[]> {
+  async recoveries(): Promise<RecoveryMark[]> {
     return (await recoveries.list(this.#database)).map(({ key: [at], value }) => ({ at, booksUpTo: value }))
   }
 
-  async *entries({ after, last }: EntryRange): AsyncGenerator<Entry & { readonly number: number }> {
+  async *entries({ after, last }: EntryRange): AsyncGenerator<AuditorEntry & { readonly number: number }> {
     for await (const { key, value } of entries.scan(this.#database, { after: [after], before: [last + 1] }))
       yield { ...value, number: key[0] }
   }
 
-  async totalsUpTo({ last, later }: Bound): Promise<Totals> {
+  async totalsUpTo({ last, later }: Bound): Promise<JournalTotals> {
     const [checkpoint] = await checkpoints.list(this.#database, { before: [last + 1], reverse: true, limit: 1 })
-    const totals = new Totals()
+    const totals = new JournalTotals()
     for (const total of checkpoint?.value ?? []) totals.add(total)
     for await (const entry of this.entries({ after: checkpoint?.key[0] ?? 0, last })) totals.add(entry)
     for (const number of later) totals.add(entries.get(this.#database, [number])!)

@@ -4,12 +4,12 @@
 import { bytesEqual } from '../../../proto/bytes.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import type { SignedStatement, Transfer } from '../../../proto/statements.ts'
-import type { Database, WriteOp } from '../../common/storage/database.ts'
+import type { Database, WriteOp } from '../../platform/storage/database.ts'
 import type {
   BlockOf,
   DoubtedApproval,
   OpenRedemption,
-  Redeemed,
+  RedemptionReply,
   Settlement,
   StoredBlockBooks,
   TimeSpan,
@@ -147,7 +147,7 @@ export class MoneyStore {
   }
 
   /** Returns what banks paid for a block. */
-  async redeemed(user: string, number: number): Promise<Redeemed[]> {
+  async redeemed(user: string, number: number): Promise<RedemptionReply[]> {
     return (await tables.redeemed.list(this.#database, { under: [user, number] })).map(({ value }) => value)
   }
 

@@ -6,8 +6,8 @@ import { limits } from '../../../proto/limits.ts'
 import { statementFromJson } from '../../../proto/payment/authorization.ts'
 import type { SignedStatement, StatementJson, Transfer } from '../../../proto/statements.ts'
 import { statementToJson } from '../../../proto/statements.ts'
-import { part, signedRow } from '../../common/party/signed-rows.ts'
-import { type Codec, type Column, codec, column, packed, table } from '../../common/party/table.ts'
+import { part, signedRow } from '../../party/signed-rows.ts'
+import { type Codec, type Column, codec, column, packed, table } from '../../party/table.ts'
 import type { VendorTotals } from './rules.ts'
 
 /** One of a user's blocks. */
@@ -85,7 +85,7 @@ export interface OpenRedemption {
 }
 
 /** What a bank answered when it paid. */
-export interface Redeemed {
+export interface RedemptionReply {
   readonly bank: string
   readonly amount: bigint
   readonly time: number
@@ -156,7 +156,7 @@ const openRedemptionCodec = codec.json<OpenRedemption, AsJson<OpenRedemption>>({
   from: ({ amount, ...rest }) => ({ ...rest, amount: BigInt(amount) }),
 })
 
-const redeemedCodec = codec.json<Redeemed, AsJson<Redeemed>>({
+const redeemedCodec = codec.json<RedemptionReply, AsJson<RedemptionReply>>({
   from: ({ amount, ...rest }) => ({ ...rest, amount: BigInt(amount) }),
 })
 

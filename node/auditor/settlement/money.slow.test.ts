@@ -9,12 +9,14 @@ import { presentedToJson } from '../../../proto/payment/payment.ts'
 import { signStatement, statementToJson } from '../../../proto/statements.ts'
 import { keyOf } from '../../../proto/testing/fixtures.ts'
 import { Bank } from '../../bank/bank.ts'
-import { signedCall } from '../../common/http/client.ts'
-import type { Identity } from '../../common/http/identity.ts'
-import { createServer } from '../../common/http/server.ts'
-import { identityOf } from '../../common/party/party-home.ts'
-import type { Database } from '../../common/storage/database.ts'
-import { createMemoryDatabase } from '../../common/storage/memory-database.ts'
+import { auditorExtensions } from '../../extensions/auditor.ts'
+import { bankExtensions } from '../../extensions/bank.ts'
+import { identityOf } from '../../party/party-home.ts'
+import { signedCall } from '../../platform/http/client.ts'
+import type { Identity } from '../../platform/http/identity.ts'
+import { createServer } from '../../platform/http/server.ts'
+import type { Database } from '../../platform/storage/database.ts'
+import { createMemoryDatabase } from '../../platform/storage/memory-database.ts'
 import { auditBooks } from '../../testing/parties/audit.ts'
 import { AuditorWorld, said, type TestUser } from '../../testing/parties/auditor.ts'
 import { admit, endMember, identify, openAccount, revoke } from '../../testing/parties/bank.ts'
@@ -344,7 +346,9 @@ describe('money', () => {
     vi.spyOn(Date, 'now').mockImplementation(() => now() + 600_000)
     // no auditor hears of this start, which books the last tokens
     const { home } = world.bank
-    await (await Bank.open({ home: { ...home, store: `${home.store}.old` }, recover: true })).close()
+    await (
+      await Bank.open({ extensions: bankExtensions, home: { ...home, store: `${home.store}.old` }, recover: true })
+    ).close()
     await world.user(1)
     await world.restartBank(() => {})
     await auditor.flush()
@@ -464,7 +468,11 @@ describe('money', () => {
   it('fills no log with what a bank says that it has paid', async () => {
     await started()
     const log = vi.fn()
-    const auditor = await Auditor.open({ home: openAuditorHome(world.home({ withholding: 0 })), log })
+    const auditor = await Auditor.open({
+      extensions: auditorExtensions,
+      home: openAuditorHome(world.home({ withholding: 0 })),
+      log,
+    })
     const results = [{ state: 'redeemed', amount: '9'.repeat(100_000) }]
     vi.spyOn(world.bank, 'redeem').mockResolvedValue({ results, balance: 0n, startedAt: 1 } as never)
     const user = await world.user(2)
@@ -748,6 +756,13 @@ describe('over HTTP', () => {
     const newest = await ask(operator, 'GET', '/purchases')
     expect(newest).toMatchObject({ purchases: [short] })
     expect(await ask(operator, 'GET', `/purchases?since=${newest.next}`)).toMatchObject({ purchases: [] })
+    const [begins, otherDigit] = [digest.slice(0, 9), digest.startsWith('0') ? '1' : '0']
+    for (const query of [`vendor=${short.vendor}`, `begins=${begins}`])
+      expect(await ask(operator, 'GET', `/purchases?since=${newest.next}&${query}`)).toMatchObject({
+        purchases: [short],
+      })
+    for (const query of ['vendor=nobody', `begins=${otherDigit}`])
+      expect(await ask(operator, 'GET', `/purchases?${query}`)).toMatchObject({ purchases: [] })
     const serials = [expect.stringMatching(/^bank-/), expect.stringMatching(/^bank-/)]
     expect(await ask(operator, 'GET', `/purchases/${digest}`)).toMatchObject({ ...short, serials })
   })
@@ -758,6 +773,6 @@ it('logs a limit for a bank that the ledger does not know', async () => {
   const first = await open({ limits: { banks: { bank: '5', bnak: '5' } } })
   await first.close()
   const log = vi.fn()
-  opened.push(await Auditor.open({ home: first.home, log }))
+  opened.push(await Auditor.open({ extensions: auditorExtensions, home: first.home, log }))
   expect(log.mock.calls.flat().filter(({ bank }) => bank)).toEqual([{ kind: 'limit_of_unknown_bank', bank: 'bnak' }])
 })

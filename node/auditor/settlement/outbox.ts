@@ -11,17 +11,18 @@ import { errorCodes, MupibError } from '../../../proto/errors.ts'
 import { statementToJson } from '../../../proto/statements.ts'
 import { decodeRecordVerdict } from '../../../proto/verdict.ts'
 import { encodeRecordAnswer } from '../../../proto/wire/client-messages.ts'
-import { type CallerIdentity, replyBytes } from '../../common/http/client.ts'
-import type { CertificateChecks } from '../../common/http/identity.ts'
-import { identityOf } from '../../common/party/party-home.ts'
-import { serviceNamed } from '../../common/party/services.ts'
-import { partsOf, sendParts } from '../../common/runtime/parts.ts'
-import { retryUntil } from '../../common/runtime/retry.ts'
-import { atMost } from '../../common/runtime/timers.ts'
-import type { WriteOp } from '../../common/storage/database.ts'
+import { identityOf } from '../../party/party-home.ts'
+import { bankRequests } from '../../party/requests/bank.ts'
+import { serviceNamed } from '../../party/services.ts'
+import { type CallerIdentity, replyBytes } from '../../platform/http/client.ts'
+import type { CertificateChecks } from '../../platform/http/identity.ts'
+import { partsOf, sendParts } from '../../platform/runtime/parts.ts'
+import { retryUntil } from '../../platform/runtime/retry.ts'
+import { atMost } from '../../platform/runtime/timers.ts'
+import type { WriteOp } from '../../platform/storage/database.ts'
 import type { BankExposure } from '../authorization/exposure.ts'
-import type { Change, Context } from '../context.ts'
-import type { BankLink } from '../recovery-hooks.ts'
+import type { AuditorContext, Change } from '../context.ts'
+import type { AuditorRecoveryHooks, BankLink } from '../recovery-hooks.ts'
 import type { StoredBlockAnswer } from '../store.ts'
 import type { OpenRedemption, Settlement } from './money-tables.ts'
 import type { Sender } from './settlements.ts'
@@ -44,11 +45,19 @@ interface Redeemed {
   readonly state: string
 }
 
+interface OutboxParts {
+  readonly checks: CertificateChecks
+  readonly banks: BankExposure
+  /** A function, because recovery works on the outbox and so is created after it. */
+  readonly recovery: () => AuditorRecoveryHooks
+}
+
 export class Outbox implements Sender {
   /** Calls banks in the auditor's name, until the outbox closes. */
   readonly caller: CallerIdentity
-  readonly #context: Context
+  readonly #context: AuditorContext
   readonly #banks: BankExposure
+  readonly #recovery: () => AuditorRecoveryHooks
   readonly #closing = new AbortController()
   readonly #transfers: Workers<Settlement>
   readonly #redemptions: Workers<OpenRedemption>
@@ -66,14 +75,14 @@ export class Outbox implements Sender {
   readonly #last: Record<'transfer' | 'redemption', number>
 
   private constructor(
-    context: Context,
-    checks: CertificateChecks,
-    banks: BankExposure,
+    context: AuditorContext,
+    { checks, banks, recovery }: OutboxParts,
     transfers: Map<number, Settlement>,
     redemptions: Map<number, OpenRedemption>,
   ) {
     this.#context = context
     this.#banks = banks
+    this.#recovery = recovery
     const { signal } = this.#closing
     this.caller = { identity: identityOf(context.home), checks, signal, replyBytesMax: replyBytes.short }
     const failed = (kind: string) => (error: MupibError) =>
@@ -95,8 +104,9 @@ export class Outbox implements Sender {
     this.#last = { transfer: this.#transfers.newest, redemption: this.#redemptions.newest }
   }
 
-  get #link(): BankLink {
-    return this.#context.recovery.bankLink
+  /** Sends every order, and notices a bank that has lost its store (recovery/redelivery.ts). */
+  get #redelivery(): BankLink {
+    return this.#recovery().bankLink
   }
 
   next(kind: 'transfer' | 'redemption'): number {
@@ -105,13 +115,13 @@ export class Outbox implements Sender {
   }
 
   /** Opens the outbox with what is unconfirmed; sends nothing before `start`. */
-  static async open(context: Context, checks: CertificateChecks, banks: BankExposure): Promise<Outbox> {
+  static async open(context: AuditorContext, parts: OutboxParts): Promise<Outbox> {
     const transfers = new Map<number, Settlement>()
     for (const [number, payload] of await context.money.openTransfers())
       transfers.set(number, context.money.settlement(payload)!)
     const redemptions = await context.money.openRedemptions()
-    for (const { bank, amount, wasPaid } of redemptions.values()) if (!wasPaid) banks.add(bank, amount)
-    return new Outbox(context, checks, banks, transfers, redemptions)
+    for (const { bank, amount, wasPaid } of redemptions.values()) if (!wasPaid) parts.banks.add(bank, amount)
+    return new Outbox(context, parts, transfers, redemptions)
   }
 
   start(): void {
@@ -158,7 +168,7 @@ export class Outbox implements Sender {
 
   /** Returns the open transfers that wait for the operator's ruling (recovery/frozen-transfers.ts). */
   frozen(): Settlement[] {
-    return this.openTransfers().filter(settlement => this.#context.recovery.isFrozen(settlement))
+    return this.openTransfers().filter(settlement => this.#context.guards.isFrozen(settlement))
   }
 
   /** Returns whether an order is for a bank that was removed. */
@@ -181,7 +191,7 @@ export class Outbox implements Sender {
     const worker = this.#transfers.of(settlement.transfer!.statement.bank)
     const number = worker.remove(settlement)
     // The transfer may have held up others, so try those now.
-    if (!this.#context.recovery.isFrozen(settlement)) worker.retry()
+    if (!this.#context.guards.isFrozen(settlement)) worker.retry()
     return number === undefined ? undefined : { operations: [this.#context.money.dropOpenTransfer(number)] }
   }
 
@@ -244,7 +254,11 @@ export class Outbox implements Sender {
     if (members.hasEnded('bank', name)) return true
     try {
       const peer = serviceNamed(servicesFile, name, 'bank')
-      await this.#link.confirm(peer, await this.#link.order(peer, '/transfers', { transfers: [] }), [])
+      await this.#redelivery.confirm(
+        peer,
+        await this.#redelivery.order(peer, bankRequests.transfer({ body: { transfers: [] } })),
+        [],
+      )
       this.#forgottenBy.delete(name)
       return true
     } catch (error) {
@@ -279,7 +293,7 @@ export class Outbox implements Sender {
   async flush(): Promise<number> {
     const open = (): object[] => [
       ...this.openTransfers().filter(
-        order => this.#context.recovery.isFrozen(order) || !this.#isStranded(order.transfer!.statement),
+        order => this.#context.guards.isFrozen(order) || !this.#isStranded(order.transfer!.statement),
       ),
       ...this.openRedemptions().filter(order => !this.#isStranded(order)),
     ]
@@ -298,7 +312,7 @@ export class Outbox implements Sender {
     const tried = new Set<string>()
     const [first, later]: [OpenTransfer[], OpenTransfer[]] = [[], []]
     for (const item of items) {
-      if (this.#context.recovery.isFrozen(item[1])) continue
+      if (this.#context.guards.isFrozen(item[1])) continue
       const payee = payeeOf(item)
       if (tried.has(payee)) later.push(item)
       else first.push(item)
@@ -322,9 +336,9 @@ export class Outbox implements Sender {
   async #pay(bank: string, part: readonly OpenTransfer[], done: Done): Promise<void> {
     const transfers = part.map(([, { transfer }]) => statementToJson(transfer!))
     const peer = serviceNamed(this.#context.home.servicesFile, bank, 'bank')
-    const mark = this.#link.markOf(bank)
-    const reply = await this.#link
-      .order<Transferred>(peer, '/transfers', { transfers })
+    const mark = this.#redelivery.markOf(bank)
+    const reply = await this.#redelivery
+      .order<Transferred>(peer, bankRequests.transfer({ body: { transfers } }))
       .catch(async (error: unknown) => {
         // A `conflict` that names no payment means something else: the bank has the auditor's key under somebody else's
         // account.
@@ -333,8 +347,7 @@ export class Outbox implements Sender {
         const [number, settlement] = part[0]!
         // If the conflict cannot be ended, throw the bank's own error. It counts against this transfer alone, and does
         // not hold up the others.
-        if (!(await this.#context.recovery.endConflict(bank, settlement, mark, () => this.#putPaid(bank, part))))
-          throw error
+        if (!(await this.#recovery().endConflict(bank, settlement, mark, () => this.#putPaid(bank, part)))) throw error
         done(number)
       })
     if (!reply) return
@@ -348,14 +361,14 @@ export class Outbox implements Sender {
     if (failed)
       this.#transfers.of(bank).lastFailure =
         errorCodes.find(code => code === states.get(failed[1].payload)) ?? 'malformed'
-    await this.#link.confirm(peer, reply, this.#putPaid(bank, paid), () => {
+    await this.#redelivery.confirm(peer, reply, this.#putPaid(bank, paid), () => {
       for (const [number] of paid) done(number)
     })
   }
 
   #putPaid(bank: string, paid: readonly OpenTransfer[]): WriteOp[] {
     const { money } = this.#context
-    const time = this.#link.confirmedAt(bank)
+    const time = this.#redelivery.confirmedAt(bank)
     return paid.flatMap(([number, { payload }]) => [
       money.dropOpenTransfer(number),
       money.putTransferred(payload, bank, time),
@@ -388,9 +401,9 @@ export class Outbox implements Sender {
       givenUp?.length ? [[decodeRecordVerdict(answer.recordLeaf).record, givenUp]] : [],
     )
     const body = { answers, ...(owing.length > 0 && { givenUp: Object.fromEntries(owing) }) }
-    const reply = await this.#link.order<Redeemed>(peer, '/redemptions', body)
+    const reply = await this.#redelivery.order<Redeemed>(peer, bankRequests.redeem({ body }))
     const { results } = reply
-    const time = this.#link.confirmedAt(bank)
+    const time = this.#redelivery.confirmedAt(bank)
     const { money, log } = this.#context
     const redeemed: Answered[] = []
     const operations = part.flatMap(({ number, redemption }, at) => {
@@ -407,7 +420,7 @@ export class Outbox implements Sender {
       redeemed.push(part[at]!)
       return [money.dropOpenRedemption(number), ...money.putRedeemed(redemption, time)]
     })
-    await this.#link.confirm(peer, reply, operations, () => {
+    await this.#redelivery.confirm(peer, reply, operations, () => {
       for (const { number, redemption } of redeemed) {
         if (!redemption.wasPaid) this.#banks.add(bank, -redemption.amount)
         done(number)

@@ -6,16 +6,16 @@ import { decodeHeader } from '../../../proto/chain.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import { type SignedStatement, signStatement, type Transfer } from '../../../proto/statements.ts'
 import { decodeRecordVerdict, type TokenVerdict } from '../../../proto/verdict.ts'
-import { Mutex } from '../../common/runtime/mutex.ts'
-import { partsOf } from '../../common/runtime/parts.ts'
-import { inTurns } from '../../common/runtime/timers.ts'
-import type { WriteOp } from '../../common/storage/database.ts'
+import { Mutex } from '../../platform/runtime/mutex.ts'
+import { partsOf } from '../../platform/runtime/parts.ts'
+import { inTurns } from '../../platform/runtime/timers.ts'
+import type { WriteOp } from '../../platform/storage/database.ts'
 import { type BankExposure, isBanksFault, type Worth } from '../authorization/exposure.ts'
 import type { OpenPayment } from '../authorization/rules.ts'
 import { consumedIn, type ValuedVerdict, withValues, worthIn } from '../authorization/token-value.ts'
-import type { Change, Context } from '../context.ts'
+import type { AuditorContext, Change } from '../context.ts'
 import { bookedOf, type TakenPayment, transactionsOf } from '../store.ts'
-import { booking, saleBooking, verdictBooking } from './journal.ts'
+import { rebook, saleBooking, verdictBooking } from './journal.ts'
 import type { MoneyStore } from './money-store.ts'
 import type { OpenRedemption, Settlement, VendorShare } from './money-tables.ts'
 import { riskOf } from './risk.ts'
@@ -53,7 +53,7 @@ interface DecidedBlock {
 const bookedAtOnce = 8
 
 export class Settlements {
-  readonly #context: Context
+  readonly #context: AuditorContext
   readonly #sender: Sender
   readonly #banks: BankExposure
   readonly #totals: Map<string, VendorTotals>
@@ -64,7 +64,7 @@ export class Settlements {
   /** Two reports at once would both reverse the stale books of a block. */
   readonly #correcting = new Mutex()
 
-  constructor(context: Context, sender: Sender, banks: BankExposure, totals: Map<string, VendorTotals>) {
+  constructor(context: AuditorContext, sender: Sender, banks: BankExposure, totals: Map<string, VendorTotals>) {
     this.#context = context
     this.#sender = sender
     this.#banks = banks
@@ -82,7 +82,7 @@ export class Settlements {
     const transfer = amount > 0n ? this.sign(payload, vendor, amount) : undefined
     const about = { payload, vendor, vendorName: payment.details.vendor, worth, withholdingBp, due, time: Date.now() }
     // An old copy may hold a payment that the lost store went on to settle, perhaps at another bank.
-    const perhapsPaidAt = transfer && this.#context.recovery.perhapsPaidAt(payment)
+    const perhapsPaidAt = transfer && this.#context.guards.perhapsPaidAt(payment)
     return this.#put({ ...about, transfer, perhapsPaidAt }, totals, transfer !== undefined)
   }
 
@@ -129,8 +129,10 @@ export class Settlements {
     const { payload, vendor } = settlement
     const before = this.find(payload)
     this.#recent.set(payload, settlement)
-    const row = money.putSettlement(settlement)
-    const operations: WriteOp[] = [booking(row, saleBooking(settlement), before && saleBooking(before))]
+    const operations = [
+      money.putSettlement(settlement),
+      ...rebook(saleBooking(settlement), before && saleBooking(before)),
+    ]
     if (totals) operations.push(this.putTotals(vendor, totals))
     const number = isOpen ? this.#sender.next('transfer') : undefined
     if (number !== undefined) operations.push(money.putOpenTransfer(number, payload))
@@ -168,7 +170,7 @@ export class Settlements {
   book(decided: DecidedBlock, lost?: { readonly mayBeThiefs: boolean }): Change {
     const redemptions = this.#redemptionsOf(decided).map(redemption => this.#redeem(redemption, lost !== undefined))
     // Record no bank losses for a block that may be a thief's, who can make up unpublished tokens in any bank's name.
-    const books = [...(lost?.mayBeThiefs ? [] : this.#putLosses(decided)), this.#putBooks(decided)]
+    const books = [...(lost?.mayBeThiefs ? [] : this.#putLosses(decided)), ...this.#putBooks(decided)]
     const settled = decided.transactions.flatMap(({ payload }) => this.#recent.get(payload) ?? [])
     return {
       operations: [...books, ...redemptions.flatMap(({ operations }) => operations)],
@@ -230,10 +232,10 @@ export class Settlements {
       bookedOf(stored, transactionsOf(stored)),
     )
     const { height, time } = decodeHeader(header)
-    return { operations: [...operations, this.#putBooks({ user, number, record, height, time, transactions })] }
+    return { operations: [...operations, ...this.#putBooks({ user, number, record, height, time, transactions })] }
   }
 
-  #putBooks({ user, number, record, height, time, transactions }: DecidedBlock): WriteOp {
+  #putBooks({ user, number, record, height, time, transactions }: DecidedBlock): Change['operations'] {
     const settled = transactions.flatMap(verdict => {
       const settlement = this.find(verdict.payload)
       return settlement ? [{ settlement, verdict }] : []
@@ -259,11 +261,8 @@ export class Settlements {
     }
     const { money } = this.#context
     const before = money.booksOf(user, number)
-    return booking(
-      money.putBlockBooks(user, number, books),
-      verdictBooking(books, time),
-      before && verdictBooking(before, time),
-    )
+    const bookings = rebook(verdictBooking(books, time), before && verdictBooking(before, time))
+    return [money.putBlockBooks(user, number, books), ...bookings]
   }
 
   /**

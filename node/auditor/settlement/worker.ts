@@ -2,9 +2,9 @@
 // pauses, and do not delay later ones.
 
 import type { MupibError } from '../../../proto/errors.ts'
-import { createBackoff } from '../../common/runtime/backoff.ts'
-import { toMupibError } from '../../common/runtime/errors.ts'
-import { atMost } from '../../common/runtime/timers.ts'
+import { createBackoff } from '../../platform/runtime/backoff.ts'
+import { toMupibError } from '../../platform/runtime/errors.ts'
+import { atMost } from '../../platform/runtime/timers.ts'
 
 /** Pauses between attempts, in milliseconds. */
 export const retry = { firstMs: 200, capMs: 30_000 } as const

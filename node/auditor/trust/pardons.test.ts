@@ -5,8 +5,8 @@ import { authorityNamed } from '../../../proto/testing/charters.ts'
 import { keyOf } from '../../../proto/testing/fixtures.ts'
 import { signPardon } from '../../../proto/trust/pardon.ts'
 import { verifyText } from '../../../proto/verify/verify.ts'
-import { localCalls } from '../../common/http/operation.ts'
-import { createMemoryDatabase } from '../../common/storage/memory-database.ts'
+import { localCalls } from '../../platform/http/operation.ts'
+import { createMemoryDatabase } from '../../platform/storage/memory-database.ts'
 import { AuditorWorld, type TestUser } from '../../testing/parties/auditor.ts'
 import { identify, revoke } from '../../testing/parties/bank.ts'
 import { altered, userKey } from '../../testing/parties/homes.ts'
@@ -112,7 +112,7 @@ it("doubts a pardon under a key that only a root that was cut off has certified 
   }
   const checked = each =>
     verifyText(JSON.stringify(each), auditor.home.genesis, { charters: world.net.ledger.epochs.charters })
-  await world.net.changeValidators({ rules: 4 })
+  await world.net.changeValidators({})
   expect(checked(forged).result).not.toHaveProperty('doubtful')
   await world.net.changeValidators({ annex: await authorityNamed('second', 0) })
   expect(checked(forged).result).toMatchObject({ doubtful: true })

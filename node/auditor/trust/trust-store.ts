@@ -6,8 +6,8 @@ import { limits } from '../../../proto/limits.ts'
 import { type Rounding, roundings, type TrustModel, type TrustTerms, trustModels } from '../../../proto/records.ts'
 import type { SignedPardon } from '../../../proto/trust/pardon.ts'
 import { decodeRecordAnswer, encodeRecordAnswer, type RecordAnswer } from '../../../proto/wire/client-messages.ts'
-import { type Codec, codec, column, table } from '../../common/party/table.ts'
-import type { Database, WriteOp } from '../../common/storage/database.ts'
+import { type Codec, codec, column, table } from '../../party/table.ts'
+import type { Database, WriteOp } from '../../platform/storage/database.ts'
 
 /** A user's γ and W after `sequence` blocks. */
 export interface StoredTrust {

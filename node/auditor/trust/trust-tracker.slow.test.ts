@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { toHex } from '../../../proto/bytes.ts'
-import type { LedgerClient, VerifiedAnswer } from '../../common/ledger-client/types.ts'
+import type { LedgerClient, VerifiedAnswer } from '../../party/ledger-client/types.ts'
 import { AuditorWorld } from '../../testing/parties/auditor.ts'
 import { openAuditorHome } from '../home.ts'
 import { TrustTracker } from './trust-tracker.ts'

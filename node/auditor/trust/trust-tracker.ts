@@ -11,10 +11,10 @@ import { createProof, type VerdictProof } from '../../../proto/proof.ts'
 import type { TrustTerms } from '../../../proto/records.ts'
 import { signPardon } from '../../../proto/trust/pardon.ts'
 import { applyBlock, initialTrust, sameTerms } from '../../../proto/trust/trust.ts'
-import { decodeRecordVerdict, type TrustStep } from '../../../proto/verdict.ts'
-import type { FollowedBatch, LedgerClient, VerifiedAnswer } from '../../common/ledger-client/types.ts'
-import type { WriteOp } from '../../common/storage/database.ts'
-import type { Change, Context } from '../context.ts'
+import { decodeRecordVerdict, type GammaStep } from '../../../proto/verdict.ts'
+import type { FollowedBatch, LedgerClient, VerifiedAnswer } from '../../party/ledger-client/types.ts'
+import type { WriteOp } from '../../platform/storage/database.ts'
+import type { AuditorContext, Change } from '../context.ts'
 import { People } from './people.ts'
 import type { StoredPardon, StoredTrust } from './trust-store.ts'
 
@@ -47,7 +47,7 @@ export interface TrustStepProof {
 }
 
 export class TrustTracker {
-  readonly #context: Context
+  readonly #context: AuditorContext
   readonly #client: LedgerClient
   readonly people: People
   /** A cache of trust states. Some may not be on disk yet. */
@@ -64,13 +64,13 @@ export class TrustTracker {
    */
   #onChange: (user: string, isLost: boolean) => void = () => {}
 
-  private constructor(context: Context, client: LedgerClient, people: People) {
+  private constructor(context: AuditorContext, client: LedgerClient, people: People) {
     this.#context = context
     this.#client = client
     this.people = people
   }
 
-  static async open(context: Context, client: LedgerClient): Promise<TrustTracker> {
+  static async open(context: AuditorContext, client: LedgerClient): Promise<TrustTracker> {
     const tracker = new TrustTracker(context, client, await People.open(context.trust, context.home.roots))
     tracker.#pardons = await context.trust.pardons()
     return tracker
@@ -130,7 +130,7 @@ export class TrustTracker {
     return { sequence: 0, ...initialTrust(terms), terms, pardonedUpTo: 0, pardoned: 0 }
   }
 
-  #next(trustState: StoredTrust, { sequence, gammaBefore, gammaAfter }: TrustStep): StoredTrust {
+  #next(trustState: StoredTrust, { sequence, gammaBefore, gammaAfter }: GammaStep): StoredTrust {
     if (sequence !== trustState.sequence + 1 || gammaBefore !== trustState.gamma)
       throw new MupibError('store_corrupt', 'the ledger certifies a history that does not follow from the one before')
     return { ...charge(trustState, gammaAfter - gammaBefore), sequence }

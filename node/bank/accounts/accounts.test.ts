@@ -5,10 +5,10 @@ import { createAmount } from '../../../proto/money.ts'
 import { createTokenUse, expireTokens, outstandingOf, unusableOf, useTokens } from '../tokens/token-use.ts'
 import {
   type AccountId,
+  type BankEntry,
   type BookedEvent,
   type BooksView,
   depositEvent,
-  type Entry,
   expireEvent,
   issueEvent,
   JournalDraft,
@@ -21,7 +21,7 @@ import {
 /** Books in memory, as a store has them between two writes. */
 class MemoryBooks implements BooksView {
   readonly balances = new Map<AccountId, bigint>()
-  readonly entries: Entry[] = []
+  readonly entries: BankEntry[] = []
 
   constructor(parties: readonly AccountId[]) {
     for (const party of parties) this.balances.set(party, 0n)
@@ -29,7 +29,7 @@ class MemoryBooks implements BooksView {
 
   lastEntry = (): number => this.entries.length
   balanceOf = (account: AccountId): bigint | undefined => this.balances.get(account)
-  entryOf = (kind: string, scope: string, reference: string): Entry | undefined =>
+  entryOf = (kind: string, scope: string, reference: string): BankEntry | undefined =>
     this.entries.find(entry => entry.kind === kind && entry.scope === scope && entry.reference === reference)
 
   /** Books events together, in a single write. */

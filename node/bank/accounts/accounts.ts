@@ -77,7 +77,7 @@ export interface BookedEvent {
 }
 
 /** An event in the journal. */
-export interface Entry extends Omit<BookedEvent, 'postings'> {
+export interface BankEntry extends Omit<BookedEvent, 'postings'> {
   readonly number: number
   /** With each account's balance afterwards. */
   readonly postings: readonly (Posting & { readonly balance: bigint })[]
@@ -89,11 +89,11 @@ export interface BooksView {
   lastEntry(): number
   /** Returns undefined if there is no such account. */
   balanceOf(account: AccountId): bigint | undefined
-  entryOf(kind: EntryKind, scope: AccountId | '', reference: string): Entry | undefined
+  entryOf(kind: EntryKind, scope: AccountId | '', reference: string): BankEntry | undefined
 }
 
 export type Posted =
-  | { readonly outcome: 'booked' | 'repeated' | 'conflict'; readonly entry: Entry }
+  | { readonly outcome: 'booked' | 'repeated' | 'conflict'; readonly entry: BankEntry }
   | {
       readonly outcome: 'no_account' | 'insufficient_funds' | 'too_large'
       readonly account: AccountId
@@ -240,7 +240,7 @@ export const settleEvent = (
 }
 
 /** Returns whether two events are the same (BA4), whenever they were booked. */
-const isSameEvent = (entry: Entry, { postings }: BookedEvent): boolean =>
+const isSameEvent = (entry: BankEntry, { postings }: BookedEvent): boolean =>
   entry.postings.length === postings.length &&
   entry.postings.every(({ account, amount }, i) => account === postings[i]!.account && amount === postings[i]!.amount)
 
@@ -250,13 +250,13 @@ const nameOf = (kind: EntryKind, scope: AccountId | '', reference: string): stri
 export class JournalDraft implements BooksView {
   readonly #base: BooksView
   readonly #balances = new Map<AccountId, bigint>()
-  readonly #entries = new Map<string, Entry>()
+  readonly #entries = new Map<string, BankEntry>()
 
   constructor(base: BooksView) {
     this.#base = base
   }
 
-  get entries(): readonly Entry[] {
+  get entries(): readonly BankEntry[] {
     return [...this.#entries.values()]
   }
 
@@ -273,7 +273,7 @@ export class JournalDraft implements BooksView {
     return this.#balances.get(account) ?? this.#base.balanceOf(account)
   }
 
-  entryOf(kind: EntryKind, scope: AccountId | '', reference: string): Entry | undefined {
+  entryOf(kind: EntryKind, scope: AccountId | '', reference: string): BankEntry | undefined {
     return this.#entries.get(nameOf(kind, scope, reference)) ?? this.#base.entryOf(kind, scope, reference)
   }
 

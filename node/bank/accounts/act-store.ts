@@ -1,8 +1,8 @@
 // What the operator has done to accounts: each freeze, unfreeze, closing and reopening. Acts are stored under the party's
 // name, so they hold for all its keys.
 import { MupibError } from '../../../proto/errors.ts'
-import { codec, column, table } from '../../common/party/table.ts'
-import type { Database, WriteOp } from '../../common/storage/database.ts'
+import { codec, column, table } from '../../party/table.ts'
+import type { Database, WriteOp } from '../../platform/storage/database.ts'
 import type { Account } from './account-tables.ts'
 
 export const actions = ['freeze', 'unfreeze', 'close', 'reopen'] as const

@@ -3,15 +3,17 @@ import { toHex } from '../../../proto/bytes.ts'
 import { createAmount } from '../../../proto/money.ts'
 import { createTestChannel } from '../../../proto/testing/channel.ts'
 import { keyOf } from '../../../proto/testing/fixtures.ts'
-import { createMemoryDatabase } from '../../common/storage/memory-database.ts'
+import { bankExtensions } from '../../extensions/bank.ts'
+import { accountsEndingBefore } from '../../extensions/joining/round.ts'
+import { createMemoryDatabase } from '../../platform/storage/memory-database.ts'
 import { createTestNetwork } from '../../testing/client.ts'
 import { decideBlock, identify, openAccount } from '../../testing/parties/bank.ts'
+import { channelsAt } from '../../testing/parties/bank-world.ts'
 import { payWith, returnWith, userKey, writeHome } from '../../testing/parties/homes.ts'
 import { kept } from '../../testing/parties/stores.ts'
 import { booksCalls } from '../api/operations.ts'
 import { Bank } from '../bank.ts'
 import { openBankHome } from '../home.ts'
-import { accountsEndingBefore } from '../joining/round.ts'
 
 const [aliceKey, shopKey] = [userKey('alice'), userKey('shop')]
 const [alice, shop] = [aliceKey, shopKey].map(key => toHex(key.publicKey))
@@ -20,7 +22,7 @@ let net, folder, store, vendor, bank: Bank
 
 async function start(database, recover = false) {
   await bank?.close()
-  bank = await Bank.open({ home: openBankHome(folder), database: kept(database), recover })
+  bank = await Bank.open({ extensions: bankExtensions, home: openBankHome(folder), database: kept(database), recover })
 }
 
 beforeEach(async () => {
@@ -46,7 +48,7 @@ const debit = (amount: bigint, key = alice, reference = 'out') => bank.debit(key
 function openChannel() {
   const facts = { network: net.ledger.network, bank: bank.home.fingerprint, openBy: Date.now() + 60_000 }
   const { terms, signatures } = createTestChannel({ client: aliceKey, vendor: shopKey, bank: keyOf('bank') }, facts)
-  return bank.openChannel({ terms, signatures })
+  return channelsAt(bank).open({ terms, signatures })
 }
 
 /** Returns a payment of alice to the shop, which the bank has redeemed. */

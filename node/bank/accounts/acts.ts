@@ -7,13 +7,12 @@
 // BL4 An auditor's account is neither frozen nor closed, because all its vendors are paid from it.
 // BL5 Each act is noted on the ledger with its reason (BN1). An act that would change nothing is a repeat, and is not stored.
 import { toHex } from '../../../proto/bytes.ts'
-import { channelEscrow } from '../../../proto/channel/terms.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { checkReason } from '../../../proto/text.ts'
-import { amountText } from '../../common/party/currency.ts'
-import type { Context } from '../context.ts'
+import { amountText } from '../../party/currency.ts'
+import type { BankContext } from '../context.ts'
 import { noAccountError } from '../errors.ts'
-import { isOwed, neededFor } from '../recovery/doubted-channels.ts'
+import type { ExtensionHoldings } from '../extension.ts'
 import { outstandingOf, unusedIn } from '../tokens/token-use.ts'
 import type { AccountId } from './accounts.ts'
 import type { Action } from './act-store.ts'
@@ -28,14 +27,14 @@ export interface ActOrder {
 
 /**
  * What a party has and owes under all its keys, in minor units. `tokens` includes those that are spent and not redeemed
- * yet. `channels` is the escrow of the unsettled channels in which it pays or is paid.
+ * yet.
  */
-export type Holdings = Readonly<Record<'balance' | 'tokens' | 'channels' | 'debts' | 'payouts', bigint>>
+export type Holdings = Readonly<Record<'balance' | 'tokens', bigint>> & ExtensionHoldings
 
 const sum = (amounts: readonly bigint[]): bigint => amounts.reduce((total, amount) => total + amount, 0n)
 
 /** Returns the value of a key's tokens that were neither redeemed, nor returned, nor booked as expired and credited. */
-async function tokensOut({ tokens }: Context, key: AccountId): Promise<bigint> {
+async function tokensOut({ tokens }: BankContext, key: AccountId): Promise<bigint> {
   const orders = (await tokens.ordersOf(key)).filter(({ refusal }) => refusal === undefined)
   const uncredited = await tokens.uncredited()
   let value = sum(orders.filter(({ publication }) => publication === 0).map(({ amount }) => amount))
@@ -48,23 +47,17 @@ async function tokensOut({ tokens }: Context, key: AccountId): Promise<bigint> {
   return value
 }
 
-export async function holdingsOf(context: Context, account: AccountId): Promise<Holdings> {
-  const { accounts, channels, tokens, wires } = context
+export async function holdingsOf(context: BankContext, account: AccountId): Promise<Holdings> {
+  const { accounts, tokens, hooks } = context
   const keys = accounts.keysOf(account)
-  const escrows: bigint[] = []
-  for await (const { channel } of channels.due()) {
-    const { terms } = channels.file(channel)!
-    if ([terms.client, terms.vendor].some(party => keys.includes(toHex(party)))) escrows.push(channelEscrow(terms))
-  }
-  const unbacked = (await Promise.all(keys.map(key => channels.unbacked(key)))).flat().map(id => channels.file(id)!)
-  const owed = unbacked.filter(file => keys.includes(toHex(file.terms.client)) && isOwed(context, file))
-  const pending = (await wires.pendingPayouts()).filter(payout => payout.account && keys.includes(payout.account))
+  const added = await Promise.all(hooks.map(each => each.holdings?.(keys)))
+  const inExtensions = (kind: keyof ExtensionHoldings): bigint => sum(added.map(held => held?.[kind] ?? 0n))
   return {
     balance: sum(keys.map(key => accounts.balanceOf(key) ?? 0n)),
     tokens: sum(await Promise.all(keys.map(key => tokensOut(context, key)))),
-    channels: sum(escrows),
-    debts: sum([...keys.map(key => tokens.debt(key) + wires.arrearsOf(key)), ...owed.map(neededFor)]),
-    payouts: sum(pending.map(({ amount }) => BigInt(amount))),
+    channels: inExtensions('channels'),
+    debts: sum(keys.map(key => tokens.debt(key))) + inExtensions('debts'),
+    payouts: inExtensions('payouts'),
   }
 }
 
@@ -78,7 +71,7 @@ const remedies: Readonly<Record<keyof Holdings, string>> = {
 }
 
 /** BL2. Throws `not_empty`. */
-async function checkEmpty(context: Context, account: AccountId, name: string): Promise<void> {
+async function checkEmpty(context: BankContext, account: AccountId, name: string): Promise<void> {
   context.notes.checkNotBlocked('closes no account')
   const holdings = await holdingsOf(context, account)
   const left = (Object.keys(holdings) as (keyof Holdings)[]).filter(kind => holdings[kind] !== 0n)
@@ -94,7 +87,7 @@ async function checkEmpty(context: Context, account: AccountId, name: string): P
  * Records an act, and returns false for a repeat. The caller holds the `books` mutex. Throws `bad_input`, `no_account`,
  * `wrong_role`, `conflict`, `not_empty`, `stopped`.
  */
-export async function recordAct(context: Context, { account, action, reason, time }: ActOrder): Promise<boolean> {
+export async function recordAct(context: BankContext, { account, action, reason, time }: ActOrder): Promise<boolean> {
   const { accounts, acts, notes } = context
   checkReason(reason)
   const party = accounts.account(account)

@@ -10,8 +10,9 @@ import { signStatement, type Transfer } from '../../../proto/statements.ts'
 import { keyOf } from '../../../proto/testing/fixtures.ts'
 import type { LooseToken } from '../../../proto/token.ts'
 import { decodeRecordAnswer, encodeRecordAnswer } from '../../../proto/wire/client-messages.ts'
-import type { Database } from '../../common/storage/database.ts'
-import { createMemoryDatabase, type MemoryDatabase } from '../../common/storage/memory-database.ts'
+import { bankExtensions } from '../../extensions/bank.ts'
+import type { Database } from '../../platform/storage/database.ts'
+import { createMemoryDatabase, type MemoryDatabase } from '../../platform/storage/memory-database.ts'
 import { createTestNetwork, TestLedger, type TestNetwork } from '../../testing/client.ts'
 import { decideBlock, identify, openAccount } from '../../testing/parties/bank.ts'
 import { payWith, returnWith, userKey, writeHome } from '../../testing/parties/homes.ts'
@@ -25,7 +26,7 @@ import { BankStore } from '../tokens/store.ts'
 import { expireTokens } from '../tokens/token-use.ts'
 import { AccountStore } from './account-store.ts'
 import { transfers } from './account-tables.ts'
-import type { Entry } from './accounts.ts'
+import type { BankEntry } from './accounts.ts'
 
 let net: TestNetwork
 let folder: string
@@ -37,7 +38,13 @@ const auditorKey = keyOf('auditor')
 const auditor = toHex(auditorKey.publicKey)
 
 async function openBank(options: Partial<BankOptions> = {}): Promise<Bank> {
-  return Bank.open({ home: openBankHome(folder), database, log: event => logged.push(event), ...options })
+  return Bank.open({
+    extensions: bankExtensions,
+    home: openBankHome(folder),
+    database,
+    log: event => logged.push(event),
+    ...options,
+  })
 }
 
 beforeAll(async () => {
@@ -245,7 +252,9 @@ describe('a bank that stops at any write', () => {
   it('is refused unless the ledger knows it, and with a wrong config', async () => {
     const home = openBankHome(folder)
     const stranger = { ...home, members: new Members({ members: [] }), store: path.join(folder, 'other-store') }
-    await expect(Bank.open({ home: stranger })).rejects.toMatchObject({ code: 'not_admitted' })
+    await expect(Bank.open({ extensions: bankExtensions, home: stranger })).rejects.toMatchObject({
+      code: 'not_admitted',
+    })
     writeHome(net, 'bank', { policy: { auditor: 'auditor' }, redemptionMs: 7 })
     expect(openBankHome(folder).own).toMatchObject({
       policy: { auditor: 'auditor', minimumBlockSize: 1 },
@@ -291,7 +300,7 @@ it('a journal, a balance or a count of tokens that was changed is a fault of the
   const faultsWith = async (spy: MockInstance) => (await bank.books().finally(() => spy.mockRestore())).check.faults
   const { journal, balanceOf: stored } = AccountStore.prototype
   const last = (await bank.books()).entries
-  const changing = (change: (entry: Entry) => Entry) =>
+  const changing = (change: (entry: BankEntry) => BankEntry) =>
     vi.spyOn(AccountStore.prototype, 'journal').mockImplementation(async function* (this: AccountStore, after) {
       for await (const entry of journal.call(this, after)) yield entry.number === last ? change(entry) : entry
     })

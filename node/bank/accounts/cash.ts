@@ -7,10 +7,9 @@
 import { MupibError } from '../../../proto/errors.ts'
 import type { Amount } from '../../../proto/money.ts'
 import { isoTime } from '../../../proto/time.ts'
-import { amountText } from '../../common/party/currency.ts'
-import type { Context } from '../context.ts'
+import { amountText } from '../../party/currency.ts'
+import type { BankContext } from '../context.ts'
 import { fundsError, noAccountError } from '../errors.ts'
-import { collectArrears } from '../wires/draft.ts'
 import { referenceBytesMax } from './account-tables.ts'
 import { type AccountId, debitEvent, depositEvent, depositsMax } from './accounts.ts'
 
@@ -29,7 +28,7 @@ export interface CashOrder {
  * `account_frozen`, `account_closed`.
  */
 export async function bookCash(
-  context: Context,
+  context: BankContext,
   { kind, key, amount, reference }: CashOrder,
 ): Promise<number | undefined> {
   const { accounts } = context
@@ -75,7 +74,6 @@ export async function bookCash(
     ...draft.operations,
     ...context.notes.put({ kind, reference, amount: String(amount), from, to, time }),
   ])
-  // A deposit pays arrears at once. Otherwise the next plan of payouts would, which leaves no note for a restore.
-  if (kind === 'deposit') await collectArrears(context)
+  if (kind === 'deposit') for (const hooks of context.hooks) await hooks.afterDeposit?.()
   return undefined
 }

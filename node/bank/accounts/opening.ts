@@ -1,25 +1,36 @@
 // Opens accounts for certificates. Accounts of users and vendors belong to a key, so a person with a new key gets
 // another one under the same name, and the money of the earlier ones moves there.
+
 import { toBase64, toHex } from '../../../proto/bytes.ts'
 import { type Certificate, parseCertificate } from '../../../proto/certificates.ts'
+import { sha256Hex } from '../../../proto/crypto/hash.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { createAmount } from '../../../proto/money.ts'
-import type { WriteOp } from '../../common/storage/database.ts'
-import type { Context } from '../context.ts'
-import { releaseWaiting } from '../wires/imports.ts'
-import { type Account, partyRoles } from './account-tables.ts'
+import { partyRoles } from '../../party/requests/bank.ts'
+import type { WriteOp } from '../../platform/storage/database.ts'
+import type { BankContext } from '../context.ts'
+import type { Account } from './account-tables.ts'
 import { type AccountId, moveEvent } from './accounts.ts'
 
-function putNote({ notes, applications }: Context, key: AccountId, der: Uint8Array): WriteOp[] {
-  const admittedBy = applications.firstTransfer(applications.referenceOf(key))
-  return notes.put({ kind: 'account', certificate: toBase64(der), admittedBy })
+/** Returns whether an account's key was revoked or replaced. What it signs may be a thief's. */
+export function isFormerKey({ accounts, home }: BankContext, key: AccountId): boolean {
+  const account = accounts.account(key)
+  if (!account) return false
+  return (
+    accounts.accountNamed(account.role, account.name) !== key || home.members.isRevoked(sha256Hex(account.certificate))
+  )
+}
+
+function putNote({ notes, hooks }: BankContext, key: AccountId, der: Uint8Array): WriteOp[] {
+  const added = hooks.map(each => each.accountNote?.(key))
+  return notes.put(Object.assign({ kind: 'account', certificate: toBase64(der) }, ...added))
 }
 
 /**
  * Opens an account, or finds it. The caller holds the `books` mutex. Throws `wrong_role`, `conflict`, and `name_taken`
  * if the name belongs to somebody whose key the certificate does not replace.
  */
-export async function openAccount(context: Context, certificate: Certificate): Promise<void> {
+export async function openAccount(context: BankContext, certificate: Certificate): Promise<void> {
   const { accounts } = context
   const { name, der, replacedKeys } = certificate
   const role = partyRoles.find(candidate => candidate === certificate.role)
@@ -45,17 +56,15 @@ export async function openAccount(context: Context, certificate: Certificate): P
   } else if (role !== 'auditor') await keepIfRenewed(context, accounts.account(key)!, certificate)
   // Move the money only to the person's newest key. This certificate may have been replaced too.
   if (replacedKeys.length > 0 && accounts.accountNamed(role, name) === key) await moveMoney(context, certificate, key)
-  // The application ends last. After a crash it is therefore in the next batch again, which finishes the steps above.
   const keys = [key, ...replacedKeys].filter(each => accounts.account(accounts.heirOf(each)))
-  await releaseWaiting(context, keys)
-  if (role !== 'auditor') await context.write(keys.flatMap(each => context.applications.putOpened(each)))
+  for (const hooks of context.hooks) await hooks.afterOpening?.(keys, role)
 }
 
 /**
  * Stores a certificate that replaces the account's (AU4), so that its holder can fetch it. A revoked one stays, because
  * it is what marks the key as revoked.
  */
-async function keepIfRenewed(context: Context, account: Account, certificate: Certificate): Promise<void> {
+async function keepIfRenewed(context: BankContext, account: Account, certificate: Certificate): Promise<void> {
   const { replacedKeys, der } = certificate
   const stored = parseCertificate(account.certificate)
   const isRenewal =
@@ -68,7 +77,7 @@ async function keepIfRenewed(context: Context, account: Account, certificate: Ce
 }
 
 /** Moves what earlier keys have, and owe, to the newest. */
-async function moveMoney(context: Context, { replacedKeys, der }: Certificate, to: AccountId): Promise<void> {
+async function moveMoney(context: BankContext, { replacedKeys, der }: Certificate, to: AccountId): Promise<void> {
   const { accounts, tokens } = context
   const { role, name } = accounts.account(to)!
   const draft = context.draft()

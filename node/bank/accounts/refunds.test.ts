@@ -9,7 +9,7 @@ import {
   refundsFromJson,
 } from '../../../proto/payment/refund.ts'
 import type { LooseToken } from '../../../proto/token.ts'
-import type { Identity } from '../../common/http/identity.ts'
+import type { Identity } from '../../platform/http/identity.ts'
 import { decideBlock, identify } from '../../testing/parties/bank.ts'
 import { keyText, ServedBank } from '../../testing/parties/bank-service.ts'
 import { payWith, returnWith, userKey } from '../../testing/parties/homes.ts'

@@ -35,15 +35,15 @@ import {
   refundsPerPage,
 } from '../../../proto/payment/refund.ts'
 import { verifyPayload } from '../../../proto/token.ts'
-import { amountText } from '../../common/party/currency.ts'
-import type { Context } from '../context.ts'
+import { amountText } from '../../party/currency.ts'
+import type { BankContext } from '../context.ts'
 import { fundsError, noAccountError } from '../errors.ts'
 import { unusableOf } from '../tokens/token-use.ts'
 import type { AccountStore } from './account-store.ts'
-import { type AccountId, type Entry, vendorRefundEvent } from './accounts.ts'
+import { type AccountId, type BankEntry, vendorRefundEvent } from './accounts.ts'
 
 /** Checks that the holder signed a payment to this vendor with tokens of this bank (BR1), and returns its digest. */
-function checkPayment({ home }: Context, payment: PresentedPayment, vendor: Certificate): Digest {
+function checkPayment({ home }: BankContext, payment: PresentedPayment, vendor: Certificate): Digest {
   const { details, holder, tokens, signature } = payment
   const digest = paymentDigest(home.network, payment)
   if (tokens.some(({ group }) => toHex(group.holder) !== toHex(holder)) || !verifyPayload(digest, holder, signature))
@@ -61,7 +61,7 @@ function checkPayment({ home }: Context, payment: PresentedPayment, vendor: Cert
 }
 
 /** BR2. */
-function isRedeemed({ accounts, refunds, tokens }: Context, digest: Digest, payment: PresentedPayment): boolean {
+function isRedeemed({ accounts, refunds, tokens }: BankContext, digest: Digest, payment: PresentedPayment): boolean {
   if (refunds.isRedeemed(digest)) return true
   // Earlier versions did not list redeemed payments. For those, the auditor's transfer shows that it was approved.
   const auditor = accounts.accountNamed('auditor', payment.auditor)
@@ -74,7 +74,7 @@ function isRedeemed({ accounts, refunds, tokens }: Context, digest: Digest, paym
 }
 
 /** Says whether the bank may still redeem a payment. It will not if a token is forged, expired, or used for something else. */
-function unredeemedError({ tokens }: Context, digest: Digest, payment: PresentedPayment): MupibError {
+function unredeemedError({ tokens }: BankContext, digest: Digest, payment: PresentedPayment): MupibError {
   const isGone = payment.tokens.some(({ group, index }) => {
     const use = tokens.tokenUse(group.publication)
     // After a recovery, tokens count as expired until their auditor has redeemed them again.
@@ -94,7 +94,7 @@ function unredeemedError({ tokens }: Context, digest: Digest, payment: Presented
 const entryReference = (payment: Digest, reference: string | undefined): string =>
   reference === undefined ? payment : `${payment}/${reference}`
 
-function refundOf(accounts: AccountStore, entry: Entry): Refund {
+function refundOf(accounts: AccountStore, entry: BankEntry): Refund {
   const { number, reference, postings } = entry
   const [vendor, buyer] = postings.map(({ account }) => accounts.account(account)!.name)
   const named = { payment: reference.slice(0, 64), reference: reference.slice(65) }
@@ -110,10 +110,10 @@ function refundOf(accounts: AccountStore, entry: Entry): Refund {
 
 /** Returns the entry that an order repeats (BR4). Throws `conflict` if that has another amount. */
 function repeatedEntry(
-  { accounts, refunds, home }: Context,
+  { accounts, refunds, home }: BankContext,
   digest: Digest,
   { payment, amount, reference }: RefundOrder,
-): Entry | undefined {
+): BankEntry | undefined {
   const known = accounts.entryOf('vendor_refund', '', entryReference(digest, reference))
   const { sum, lastEntry } = refunds.refunded(digest)
   if (!known) return amount === undefined && sum === payment.details.price ? accounts.entry(lastEntry) : undefined
@@ -129,7 +129,7 @@ function repeatedEntry(
 const refundNoteBytes = 1_024
 
 /** Books a new refund. */
-async function book(context: Context, digest: Digest, order: RefundOrder, vendor: AccountId): Promise<Entry> {
+async function book(context: BankContext, digest: Digest, order: RefundOrder, vendor: AccountId): Promise<BankEntry> {
   const { accounts, refunds, recovery } = context
   const { payment, reference } = order
   if (!isRedeemed(context, digest, payment)) throw unredeemedError(context, digest, payment)
@@ -168,7 +168,7 @@ async function book(context: Context, digest: Digest, order: RefundOrder, vendor
  * Refunds a payment or a part of it. Idempotent. Throws `bad_input`, `bad_signature`, `wrong_role`, `not_refundable`,
  * `too_early`, `conflict`, `no_account`, `account_frozen`, `account_closed`, `insufficient_funds`, `rate_limited`, `stopped`.
  */
-export async function refundPayment(context: Context, order: RefundOrder, by: Certificate): Promise<RefundResult> {
+export async function refundPayment(context: BankContext, order: RefundOrder, by: Certificate): Promise<RefundResult> {
   checkRefundOrder(order)
   const digest = checkPayment(context, order.payment, by)
   const { accounts, refunds, books } = context
@@ -188,7 +188,11 @@ export async function refundPayment(context: Context, order: RefundOrder, by: Ce
 }
 
 /** Returns a page of the refunds that a party gave or got under any of its keys, after an entry, oldest first. */
-export async function refundsOf({ accounts, refunds }: Context, account: AccountId, after: number): Promise<Refund[]> {
+export async function refundsOf(
+  { accounts, refunds }: BankContext,
+  account: AccountId,
+  after: number,
+): Promise<Refund[]> {
   const found = await Promise.all(accounts.keysOf(account).map(key => refunds.entriesOf(key, after, refundsPerPage)))
   const numbers = found.flat().sort((a, b) => a - b)
   return numbers.slice(0, refundsPerPage).map(number => refundOf(accounts, accounts.entry(number)!))

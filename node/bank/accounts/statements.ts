@@ -2,13 +2,13 @@
 
 import { toHex } from '../../../proto/bytes.ts'
 import { isDigest } from '../../../proto/payment/payment.ts'
+import { isNote } from '../../../proto/records.ts'
 import type { Transfer } from '../../../proto/statements.ts'
-import type { AskedEntries } from '../../common/party/journal/entries.ts'
-import type { Context } from '../context.ts'
+import type { AskedEntries } from '../../party/journal/entries.ts'
+import type { BankContext } from '../context.ts'
 import { noAccountError } from '../errors.ts'
-import { isNote } from '../notes/note.ts'
 import type { AccountStore } from './account-store.ts'
-import type { AccountId, Entry, EntryKind } from './accounts.ts'
+import type { AccountId, BankEntry, EntryKind } from './accounts.ts'
 
 /** Rows in one page of a statement. An account gets one for each payment, so all of them may not fit into memory. */
 export const statementRowsMax = 1_024
@@ -32,7 +32,7 @@ export interface StatementRow {
 
 /** Returns a page of the account's entries in a period, by their numbers. Throws `no_account`. */
 export async function statementOf(
-  { accounts }: Pick<Context, 'accounts'>,
+  { accounts }: Pick<BankContext, 'accounts'>,
   account: AccountId,
   asked: AskedEntries,
 ): Promise<StatementRow[]> {
@@ -54,7 +54,7 @@ export async function statementOf(
 
 /** Returns an account's balance before the entries that are asked for. */
 export async function openingOf(
-  { accounts, calendar }: Context,
+  { accounts, calendar }: BankContext,
   account: AccountId,
   asked: AskedEntries,
 ): Promise<bigint> {
@@ -64,7 +64,7 @@ export async function openingOf(
 }
 
 /** Returns the signed order for an entry that pays a vendor. The entry may be damaged, and name anything. */
-export function orderOf(accounts: AccountStore, { number, kind, scope, reference }: Entry): Transfer | undefined {
+export function orderOf(accounts: AccountStore, { number, kind, scope, reference }: BankEntry): Transfer | undefined {
   const stored = kind === 'transfer' && [scope, reference].every(isDigest) && accounts.transfer(scope, reference)
   return stored && stored.entry === number ? stored.signed.statement : undefined
 }
@@ -86,7 +86,7 @@ export interface PublicationSummary {
 
 /** Lists the last 20 publications before a number, given the numbers up to which they are final and submitted. */
 export async function listPublications(
-  { records, tokens }: Context,
+  { records, tokens }: BankContext,
   upTo: { readonly final: number; readonly submitted: number },
   before: number,
 ): Promise<PublicationSummary[]> {

@@ -13,11 +13,11 @@ import type { Digest } from '../../../proto/crypto/hash.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { createAmount } from '../../../proto/money.ts'
 import { type SignedStatement, type Transfer, verifyStatement } from '../../../proto/statements.ts'
-import { clockSkewMsMax } from '../../common/http/signed-http.ts'
-import { transfersPerPage } from '../../common/runtime/parts.ts'
-import type { Context } from '../context.ts'
+import { clockSkewMsMax } from '../../platform/http/signed-http.ts'
+import { transfersPerPage } from '../../platform/runtime/parts.ts'
+import type { BankContext } from '../context.ts'
 import { noAccountError } from '../errors.ts'
-import { type AccountId, cancelEvent, moveEvent, transferEvent } from './accounts.ts'
+import { type AccountId, cancelEvent, transferEvent } from './accounts.ts'
 import type { BooksDraft } from './books-draft.ts'
 
 type Signed = SignedStatement<Transfer>
@@ -34,7 +34,7 @@ export interface Transferred {
  * `bad_input`.
  */
 function payerOf(
-  { home, accounts }: Context,
+  { home, accounts }: BankContext,
   { content, statement, signature }: Signed,
   by: Certificate,
   field: string,
@@ -64,7 +64,7 @@ function payerOf(
  *   Throws `wrong_role` for a vendor.
  */
 export async function payTransfers(
-  context: Context,
+  context: BankContext,
   transfers: readonly Signed[],
   by: Certificate,
   recallUpTo?: number,
@@ -81,29 +81,13 @@ export async function payTransfers(
     const upTo = Math.min(recallUpTo ?? 0, Date.now() + clockSkewMsMax)
     if (upTo > 0 && upTo > context.accounts.recalledUpTo(own)) draft.add(context.accounts.putRecalledUpTo(own, upTo))
     await context.write(draft.operations)
-    if (context.channels.isRecovered()) await collectFromPayees(context, transfers)
+    await context.recovery.afterTransfers(transfers.map(({ statement }) => statement.payee))
     return { results, balance: context.accounts.balanceOf(own)! }
   })
 }
 
-/**
- * After a recovery, transfers come again for vendors who were paid out or have got a new key since. So the money moves
- * to the newest key, and pays what the recovery has lent (BN6).
- */
-async function collectFromPayees(context: Context, transfers: readonly Signed[]): Promise<void> {
-  const { accounts, tokens } = context
-  const payees = [...new Set(transfers.map(({ statement }) => toHex(statement.payee)))]
-  const draft = context.draft()
-  for (const key of payees.filter(payee => accounts.heirOf(payee) !== payee && draft.balanceOf(payee) > 0n)) {
-    const occasion = { reference: `after entry ${accounts.lastEntry()}`, time: Date.now() }
-    draft.mustPost(moveEvent({ ...occasion, amount: createAmount(draft.balanceOf(key)) }, key, accounts.heirOf(key)))
-  }
-  await context.write(draft.operations)
-  await context.recovery.collectDebts(payees.filter(key => tokens.debt(accounts.heirOf(key)) > 0n))
-}
-
 function pay(
-  { accounts, calendar }: Context,
+  { accounts, calendar }: BankContext,
   draft: BooksDraft,
   signed: Signed,
   auditor: AccountId | undefined,
@@ -150,7 +134,7 @@ export interface WhichTransfers {
 }
 
 /** Returns the transfers by which auditors have paid a vendor for a payment. Throws `wrong_role` without a payment. */
-function transfersTo({ home, accounts }: Context, vendor: Certificate, payment: Digest | undefined): Signed[] {
+function transfersTo({ home, accounts }: BankContext, vendor: Certificate, payment: Digest | undefined): Signed[] {
   if (payment === undefined) throw new MupibError('wrong_role', 'a vendor may ask only about one payment')
   return home.members.all('auditor').flatMap(({ name }) => {
     const payer = accounts.accountNamed('auditor', name)
@@ -163,7 +147,7 @@ function transfersTo({ home, accounts }: Context, vendor: Certificate, payment: 
 
 /** Returns a page of the transfers that were carried out for an auditor, as it signed them, ordered by payment. */
 export async function transfersOf(
-  context: Context,
+  context: BankContext,
   caller: Certificate,
   { after, payment, newestBefore }: WhichTransfers,
 ): Promise<SignedStatement<Transfer>[]> {

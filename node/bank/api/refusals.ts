@@ -13,12 +13,12 @@
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import { toHex } from '../../../proto/bytes.ts'
 import { MupibError } from '../../../proto/errors.ts'
-import { hangUpOf } from '../../common/http/rate-limit.ts'
-import { callerOf, requestError } from '../../common/http/server.ts'
-import { clockSkewMsMax } from '../../common/http/signed-http.ts'
-import { codec, column, table } from '../../common/party/table.ts'
-import { KeyedMutex } from '../../common/runtime/mutex.ts'
-import type { Database, WriteOp } from '../../common/storage/database.ts'
+import { codec, column, table } from '../../party/table.ts'
+import { hangUpOf } from '../../platform/http/rate-limit.ts'
+import { callerOf, requestError } from '../../platform/http/server.ts'
+import { clockSkewMsMax } from '../../platform/http/signed-http.ts'
+import { KeyedMutex } from '../../platform/runtime/mutex.ts'
+import type { Database, WriteOp } from '../../platform/storage/database.ts'
 
 type Write = (operations: readonly WriteOp[]) => Promise<void>
 

@@ -7,11 +7,11 @@ import { createAmount } from '../../../proto/money.ts'
 import { paymentDigest, returnToJson } from '../../../proto/payment/payment.ts'
 import { signStatement, statementToJson, type Transfer } from '../../../proto/statements.ts'
 import { keyOf } from '../../../proto/testing/fixtures.ts'
-import { signedCall } from '../../common/http/client.ts'
-import type { Identity } from '../../common/http/identity.ts'
-import { Admission } from '../../common/http/rate-limit.ts'
-import { createServer } from '../../common/http/server.ts'
-import { signRequest } from '../../common/http/signed-http.ts'
+import { signedCall } from '../../platform/http/client.ts'
+import type { Identity } from '../../platform/http/identity.ts'
+import { RequestAdmission } from '../../platform/http/rate-limit.ts'
+import { createServer } from '../../platform/http/server.ts'
+import { signRequest } from '../../platform/http/signed-http.ts'
 import { admit, decideBlock, identify, revoke } from '../../testing/parties/bank.ts'
 import { keyText, order, ServedBank } from '../../testing/parties/bank-service.ts'
 import { payWith, returnWith, userKey } from '../../testing/parties/homes.ts'
@@ -164,7 +164,7 @@ describe('accounts', () => {
 describe('withdrawals', () => {
   it('that have piled up while the ledger stood still are answered one after the other', async () => {
     const user = await served.party('user', 10n)
-    const [issue, scan] = [vi.spyOn(served.bank, 'issue'), vi.spyOn(Admission.prototype, 'scan')]
+    const [issue, scan] = [vi.spyOn(served.bank, 'issue'), vi.spyOn(RequestAdmission.prototype, 'scan')]
     onTestFinished(() => void vi.restoreAllMocks())
     served.net.ledger.isHolding = true
     const orders = [1, 2, 3].map(number => served.withdraw(user, 3, number))
@@ -250,7 +250,7 @@ it.for([
     const { tokens } = await served.withdraw(user, 4)
     const body =
       path === '/returns' ? returnToJson(returnWith(ledger.network, user.key, tokens)) : { order: order(2), count: 3 }
-    const handle = vi.spyOn(Admission.prototype, 'handle')
+    const handle = vi.spyOn(RequestAdmission.prototype, 'handle')
     onTestFinished(() => handle.mockRestore())
     ledger.isHolding = true
     onTestFinished(() => ledger.release())

@@ -5,25 +5,29 @@ import { toHex } from '../../../proto/bytes.ts'
 import { certificateToPem } from '../../../proto/certificates.ts'
 import { signingKeyFromSeed } from '../../../proto/crypto/keys.ts'
 import { createAmount } from '../../../proto/money.ts'
+import { isNote } from '../../../proto/records.ts'
+import { createTestChannel } from '../../../proto/testing/channel.ts'
 import { keyOf } from '../../../proto/testing/fixtures.ts'
-import { localCalls } from '../../common/http/operation.ts'
-import { writeKeyFile } from '../../common/runtime/files.ts'
-import * as timers from '../../common/runtime/timers.ts'
-import { createMemoryDatabase } from '../../common/storage/memory-database.ts'
+import { bankExtensions } from '../../extensions/bank.ts'
+import { wireOperations } from '../../extensions/bank-files/operations.ts'
+import { noteBatch, setPayee } from '../../extensions/bank-files/payouts.ts'
+import * as wire from '../../extensions/bank-files/wire.ts'
+import { localCalls } from '../../platform/http/operation.ts'
+import { writeKeyFile } from '../../platform/runtime/files.ts'
+import * as timers from '../../platform/runtime/timers.ts'
+import { createMemoryDatabase } from '../../platform/storage/memory-database.ts'
 import { createTestNetwork, seedOfName } from '../../testing/client.ts'
 import { admit, decideBlock, identify, openAccount, revoke } from '../../testing/parties/bank.ts'
+import { channelsAt } from '../../testing/parties/bank-world.ts'
 import { payWith, userKey, writeHome } from '../../testing/parties/homes.ts'
 import { dyingAt, kept } from '../../testing/parties/stores.ts'
 import { eventually } from '../../testing/waiting.ts'
 import { Books } from '../accounts/books.ts'
 import { Bank } from '../bank.ts'
-import { Context } from '../context.ts'
+import { BankContext } from '../context.ts'
 import { openBankHome } from '../home.ts'
 import { createRecoveryHooks } from '../recovery/hooks.ts'
-import { wireOperations } from '../wires/operations.ts'
-import { setPayee } from '../wires/payouts.ts'
-import * as wire from '../wires/wire.ts'
-import { fitsNote, isNote, sealNote, unsealNote } from './note.ts'
+import { fitsNote, sealNote, unsealNote } from './note.ts'
 import { NoteStore } from './store.ts'
 
 const alice = userKey('alice')
@@ -32,7 +36,7 @@ let net, folder, store, bank: Bank
 
 async function start(database, recover = false) {
   await bank?.close()
-  bank = await Bank.open({ home: openBankHome(folder), database: kept(database), recover })
+  bank = await Bank.open({ extensions: bankExtensions, home: openBankHome(folder), database: kept(database), recover })
 }
 
 beforeEach(async () => {
@@ -302,7 +306,12 @@ it('BN8: a store from before notes gets one, and its older copies say what they 
 /** The books of a store as `--offline` opens them. */
 const offline = database =>
   new Books(
-    new Context(bank.home, kept(database), () => {}, { allowsSpending: true, isForCommand: true, createRecoveryHooks }),
+    new BankContext(bank.home, kept(database), () => {}, {
+      extensions: bankExtensions,
+      allowsSpending: true,
+      isForCommand: true,
+      createRecoveryHooks,
+    }),
   )
 const noting = item => books => books.change(({ notes }) => books.context.write(notes.put(item)))
 
@@ -391,7 +400,7 @@ it('items fill as many notes as they need, and a batch that fits none is named',
   expect(fitsNote(large)).toBe(false)
   await bank.change(({ notes }) => {
     const imports = [1, 2, 3, 4, 5, 6].flatMap(at => notes.putImport({ mark: `${at}`, title: text(60_000) }))
-    return bank.context.write([...imports, ...notes.put(large)])
+    return bank.context.write([...imports, ...noteBatch(bank.context, large)])
   })
   await start(copy, true)
   const missing = await bank.missing()
@@ -423,4 +432,21 @@ it("tokens expire by the ledger's time, however far the bank's clock is ahead", 
   expect([balance(), bank.context.tokens.tokenUse(publication)!.counts.expired]).toEqual([0n, 0])
   ledgerTime.mockRestore()
   await eventually(() => expect(balance()).toBe(100n), 15_000)
+})
+
+it('BN11: a withheld publication of a lost store buys no tokens with money that has gone into a channel', async () => {
+  await openAccount(bank, net, 'vendor', 'shop')
+  const copy = store.snapshot()
+  const submit = vi.spyOn(bank.client, 'submit').mockRejectedValue(new Error('withheld'))
+  await expect(buy(100)).rejects.toThrow('withheld')
+  const [withheld] = submit.mock.calls[0]!
+  await start(copy)
+  const parties = { client: alice, vendor: userKey('shop'), bank: keyOf('bank') }
+  const terms = { network: net.ledger.network, bank: bank.home.fingerprint }
+  const openChannel = (openBy: number) => channelsAt(bank).open(createTestChannel(parties, { ...terms, openBy }))
+  await openChannel(Date.now() + 60_000)
+  expect((await bank.client.submit(withheld)).verdict.refusal).toBe('number_used')
+  // only the first channel after a start costs a note
+  await openChannel(Date.now() + 70_000)
+  expect([bank.status().publications, balance(), await faults()]).toEqual([withheld.record.number, 40n, []])
 })

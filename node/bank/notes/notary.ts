@@ -22,6 +22,10 @@
 //    a copy with an item that no note has, and the operator recovers an earlier copy or an empty store.
 // BN10 A recovery books items in the order of their notes, each with the date that its note has. All that followed an
 //    import waits for its file. So credits wait, are charged back and are decided as they were in the lost store.
+// BN11 After a start, the bank opens no channel until the ledger has accepted a publication that it has signed since, if
+//    need be an empty note. A validator may hold an undecided publication of a lost store, and release it at any time
+//    before that. The channel's client could then have both its tokens and a channel for the same money. `bank serve --recover`
+//    waits for such a publication too, or the release could overtake the note of a new booking, and BN9 would refuse the store.
 //
 // Why nobody is paid twice: money leaves the bank only on a confirmed booking, whose note is final (BN2). A copy either
 // has that booking, or is behind (BN3). If it is behind, it pays nobody until it has the booking again (BN4 to BN6),
@@ -32,21 +36,22 @@
 // Why publications: validators keep, prove and number them already, so notes need no rule of their own on the ledger.
 // A mark in the backup would miss snapshots of disks, `pg_dump`, and replicas that lag.
 //
-// Limit: A booking with `--offline` is noted only at the bank's next start. A copy from before it goes unnoticed until then.
+// Limit: A copy that lacks only an undecided publication starts without a recovery. If a Byzantine validator releases that
+// publication before the bank's first new one is decided, the bank stops. If it has booked something meanwhile, the operator
+// restores the copy again, and repeats that unconfirmed booking.
 //
-// Limit: If the validators that a bank asks at its start all lag behind its last note, an old copy starts. Until its
-// next withdrawal or booking stops it, it can open a channel with money that was paid out, which leaves a debt.
+// Limit: A booking with `--offline` is noted only at the bank's next start. A copy from before it goes unnoticed until then.
 //
 // Limit: Whoever has a bank's key can read the notes that it has signed, with their amounts, names, IBANs and reasons.
 import { signatureBytes } from '../../../proto/crypto/keys.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { type Publication, type SequenceHead, signRecord } from '../../../proto/records.ts'
-import type { LedgerClient } from '../../common/ledger-client/types.ts'
-import { commandReachMs } from '../../common/party/reach-ledger.ts'
-import { toMupibError } from '../../common/runtime/errors.ts'
-import { Mutex } from '../../common/runtime/mutex.ts'
-import { atMost } from '../../common/runtime/timers.ts'
-import type { Context } from '../context.ts'
+import type { LedgerClient } from '../../party/ledger-client/types.ts'
+import { commandReachMs } from '../../party/reach-ledger.ts'
+import { toMupibError } from '../../platform/runtime/errors.ts'
+import { Mutex } from '../../platform/runtime/mutex.ts'
+import { atMost } from '../../platform/runtime/timers.ts'
+import type { BankContext } from '../context.ts'
 import type { OwnRecords } from '../tokens/own-records.ts'
 import type { Publisher } from '../tokens/publisher.ts'
 import { type Item, sealNote } from './note.ts'
@@ -63,7 +68,7 @@ const notNoted = (cause: string, isStoreBehind = false): MupibError =>
   })
 
 export class Notary {
-  readonly #context: Context
+  readonly #context: BankContext
   readonly #client: LedgerClient
   readonly #records: OwnRecords
   readonly #publisher: Publisher
@@ -74,7 +79,7 @@ export class Notary {
   /** Why the bank has stopped. */
   #failure: unknown
 
-  constructor(context: Context, client: LedgerClient, records: OwnRecords, publisher: Publisher) {
+  constructor(context: BankContext, client: LedgerClient, records: OwnRecords, publisher: Publisher) {
     this.#context = context
     this.#client = client
     this.#records = records
@@ -101,6 +106,15 @@ export class Notary {
     const { number, digest } = await this.#sign([])
     await this.#publisher.publish(number)
     return (await this.#client.lookUp(digest))?.time
+  }
+
+  /** Resolves once no lost store can get a publication decided (BN11). Throws the ledger's refusal, or `stopped`. */
+  async fence(): Promise<void> {
+    if (this.#records.hasPublished) return
+    await this.#turns.run(async () => {
+      await this.#noteUpTo(this.#context.notes.lastItem)
+      while (!this.#records.hasPublished) await this.#publisher.publish((await this.#sign([])).number)
+    })
   }
 
   async #noteUpTo(upTo: number): Promise<void> {

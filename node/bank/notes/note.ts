@@ -5,16 +5,13 @@
 // lacks the key.
 import { createCipheriv, randomBytes } from 'node:crypto'
 import { deflateRawSync, inflateRawSync } from 'node:zlib'
-import { bytesEqual, Reader, Writer } from '../../../proto/bytes.ts'
+import { Reader, Writer } from '../../../proto/bytes.ts'
 import { hashParts } from '../../../proto/crypto/hash.ts'
 import type { SigningKey } from '../../../proto/crypto/keys.ts'
 import { limits } from '../../../proto/limits.ts'
 import type { Publication } from '../../../proto/records.ts'
 import type { AccountId } from '../accounts/accounts.ts'
 import type { Act, Party } from '../accounts/act-store.ts'
-import type { FirstTransfer } from '../joining/application-store.ts'
-import type { Payee } from '../wires/store.ts'
-import type { Batch, Decision } from '../wires/wire.ts'
 
 export interface EntryItem {
   readonly kind: 'deposit' | 'debit' | 'vendor_refund'
@@ -51,24 +48,22 @@ export interface Dismissal {
  */
 export type Item = Booking & { readonly time?: number }
 
+/** The certificate, in base64, has opened an account, renewed it, or replaced its key. Extensions may add fields. */
+export interface AccountItem {
+  readonly kind: 'account'
+  readonly certificate: string
+}
+
+/** An item whose other fields only its extension knows. Every kind that a release has ever noted keeps its name here. */
+export interface ExtensionItem {
+  readonly kind: 'payee' | 'batch' | 'decision'
+}
+
 type Booking =
   | EntryItem
-  /**
-   * The certificate, in base64, has opened an account, renewed it, or replaced its key. `admittedBy` is the transfer that
-   * has paid for the key's application, if one has. 0.5.0 has not noted it.
-   */
-  | { readonly kind: 'account'; readonly certificate: string; readonly admittedBy?: FirstTransfer | undefined }
+  | AccountItem
+  | ExtensionItem
   | ({ readonly kind: 'act' } & Party & Act)
-  /** `replaces` is the time of the payee's previous order. That is the later one if its clock was ahead. */
-  | {
-      readonly kind: 'payee'
-      readonly account: AccountId
-      readonly payee: Payee
-      readonly replaces?: number | undefined
-    }
-  /** Without `batch` if that does not fit into a note. */
-  | { readonly kind: 'batch'; readonly id: string; readonly batch?: Batch; readonly skips?: boolean }
-  | { readonly kind: 'decision'; readonly decision: Decision; readonly skips?: boolean | undefined }
   | ({ readonly kind: 'import' } & Imported)
   | ({ readonly kind: 'dismissal' } & Dismissal)
   /** The bank has booked things before its first note (BN8). */
@@ -89,9 +84,6 @@ const masked = (bytes: Uint8Array, salt: Uint8Array, key: SigningKey): Uint8Arra
 const encodeItem = (item: Item): Uint8Array => new Writer(256).bytes(deflateRawSync(JSON.stringify(item))).finish()
 
 export const fitsNote = (item: Item): boolean => encodeItem(item).length <= itemsBytesMax
-
-export const isNote = ({ hashes, sealedOrders }: Sealed): boolean =>
-  sealedOrders !== undefined && hashes.length === 32 && bytesEqual(hashes, hashParts('note', sealedOrders))
 
 /** Seals the first `count` items, which are as many as fit. */
 export function sealNote(items: readonly Item[], key: SigningKey): Required<Sealed> & { readonly count: number } {

@@ -1,9 +1,9 @@
 // What the bank stores for its notes: the items that are not noted yet, and those that an old copy lacks. Changes are
 // returned as operations, and the caller holds the `books` mutex until it has written them.
 import { MupibError } from '../../../proto/errors.ts'
-import type { Calendar } from '../../common/party/journal/calendar.ts'
-import { codec, column, table } from '../../common/party/table.ts'
-import type { Database, WriteOp } from '../../common/storage/database.ts'
+import type { Calendar } from '../../party/journal/calendar.ts'
+import { codec, column, table } from '../../party/table.ts'
+import type { Database, WriteOp } from '../../platform/storage/database.ts'
 import { type Dismissal, fitsNote, type Imported, type Item } from './note.ts'
 
 /** What a recovered store lacks. */
@@ -15,7 +15,7 @@ export type Lacking =
   | { readonly kind: 'unnoted'; readonly since: number }
 
 /** The number of a publication, and of an item in it from 1 on. 0 stands for the whole publication. */
-export type Place = readonly [publication: number, item: number]
+export type NotePlace = readonly [publication: number, item: number]
 
 export interface Missing {
   readonly item: Lacking
@@ -24,7 +24,7 @@ export interface Missing {
 }
 
 /** Where the `unnoted` item is. */
-export const beforeNotes: Place = [0, 0]
+export const beforeNotes: NotePlace = [0, 0]
 
 /** The most items in a note. */
 const itemsMax = 1_000
@@ -37,7 +37,7 @@ const missing = table(0xcb, [column.number, column.number], codec.json<Missing>(
  * Has its row from the first start with notes. A store is `blocked` while anything is missing, and `unconfirmed` if that
  * is only the item `unnoted`.
  */
-const standing = table(0xcc, [], codec.json<Standing>())
+const standing = table(0xcc, [], codec.json<NoteStanding>())
 /** Mark of an imported statement or notification. */
 const imported = table(0xcd, [column.text], codec.flag)
 /** Mark of an import that is missing. The ledger has its note, so its file needs no second one. */
@@ -45,7 +45,7 @@ const awaited = table(0xbf, [column.text], codec.flag)
 /** Id of a missing item → its dismissal. */
 const dismissals = table(0xce, [column.text], codec.json<Dismissal>())
 
-export type Standing = 'whole' | 'unconfirmed' | 'blocked'
+export type NoteStanding = 'whole' | 'unconfirmed' | 'blocked'
 
 export class NoteStore {
   readonly #database: Database
@@ -69,14 +69,14 @@ export class NoteStore {
     return this.#isRebooking
   }
 
-  /** Stores an item for the next note. It belongs in the write of its booking (BN1). */
-  put(booking: Item): WriteOp[] {
+  /**
+   * Stores an item for the next note. It belongs in the write of its booking (BN1). An item that fits no note would hold
+   * up all later ones, so a kind without a bound on its size needs `shorten`, which returns a smaller item or throws.
+   */
+  put<Booking extends Item>(booking: Booking, shorten?: (time: number) => Booking): WriteOp[] {
     if (this.#isRebooking) return []
     const item = { time: this.#calendar.dateOf(Date.now()), ...booking }
-    const fitting = item.kind === 'batch' && !fitsNote(item) ? { kind: item.kind, id: item.id, time: item.time } : item
-    // An item that fits no note would hold up all later ones.
-    if (item.kind === 'decision' && !fitsNote(item))
-      throw new MupibError('too_large', 'a decision with too many payouts')
+    const fitting = shorten && !fitsNote(item) ? shorten(item.time) : item
     this.#lastItem += 1
     return [unnoted.put([this.#lastItem], fitting), lastItem.put([], this.#lastItem)]
   }
@@ -118,11 +118,11 @@ export class NoteStore {
   }
 
   /** Returns undefined for a new store, and for one from before notes. */
-  standing(): Standing | undefined {
+  standing(): NoteStanding | undefined {
     return standing.get(this.#database, [])
   }
 
-  putStanding(now: Standing): WriteOp {
+  putStanding(now: NoteStanding): WriteOp {
     return standing.put([], now)
   }
 
@@ -139,15 +139,15 @@ export class NoteStore {
   }
 
   /** Yields what is missing, in the order in which it was booked. */
-  async *missing(): AsyncIterable<Missing & { readonly place: Place }> {
+  async *missing(): AsyncIterable<Missing & { readonly place: NotePlace }> {
     for await (const { key, value } of missing.scan(this.#database)) yield { ...value, place: key }
   }
 
-  putMissing(place: Place, { item, cause }: Missing): WriteOp[] {
+  putMissing(place: NotePlace, { item, cause }: Missing): WriteOp[] {
     return [missing.put(place, { item, cause }), ...(item.kind === 'import' ? [awaited.put([item.mark], true)] : [])]
   }
 
-  dropMissing(place: Place, item?: Lacking): WriteOp[] {
+  dropMissing(place: NotePlace, item?: Lacking): WriteOp[] {
     return [missing.delete(place), ...(item?.kind === 'import' ? [awaited.delete([item.mark])] : [])]
   }
 

@@ -4,9 +4,11 @@ import { toHex } from '../../../proto/bytes.ts'
 import { createAmount } from '../../../proto/money.ts'
 import { createTestChannel } from '../../../proto/testing/channel.ts'
 import { keyOf } from '../../../proto/testing/fixtures.ts'
-import { createMemoryDatabase } from '../../common/storage/memory-database.ts'
+import { bankExtensions } from '../../extensions/bank.ts'
+import { createMemoryDatabase } from '../../platform/storage/memory-database.ts'
 import { createTestNetwork } from '../../testing/client.ts'
 import { openAccount } from '../../testing/parties/bank.ts'
+import { channelsAt } from '../../testing/parties/bank-world.ts'
 import { writeHome } from '../../testing/parties/homes.ts'
 import { kept } from '../../testing/parties/stores.ts'
 import { journalPeriod } from '../accounts/period.ts'
@@ -17,7 +19,7 @@ it('a restore keeps a later channel out of the period of the deposit that funds 
   const net = await createTestNetwork({ timing: { idleMs: 20 } })
   const folder = writeHome(net, 'bank')
   const store = createMemoryDatabase()
-  let bank = await Bank.open({ home: openBankHome(folder), database: kept(store) })
+  let bank = await Bank.open({ extensions: bankExtensions, home: openBankHome(folder), database: kept(store) })
   onTestFinished(() => bank.close().then(() => net.close()))
   const client = await openAccount(bank, net, 'user', 'alice', 0)
   const vendor = await openAccount(bank, net, 'vendor', 'shop')
@@ -32,10 +34,15 @@ it('a restore keeps a later channel out of the period of the deposit that funds 
     { client: client.key, vendor: vendor.key, bank: keyOf('bank') },
     { ...terms, unit: 3n, paymentsMax: 10 },
   )
-  await bank.openChannel(channel)
+  await channelsAt(bank).open(channel)
   await bank.confirm()
   await bank.close()
-  bank = await Bank.open({ home: openBankHome(folder), database: kept(copy), recover: true })
+  bank = await Bank.open({
+    extensions: bankExtensions,
+    home: openBankHome(folder),
+    database: kept(copy),
+    recover: true,
+  })
   expect(bank.context.accounts.balanceOf(toHex(client.key.publicKey))).toBe(70n)
   expect((await journalPeriod(bank.context, { end })).closing).toEqual(closing)
 })

@@ -2,36 +2,38 @@
 // them, so the bank collects whenever money reaches a debtor, and does not let the debtor spend that money first.
 // A customer who has spent an expiry credit that is then taken back owes it in the same way, also without a recovery.
 import { toHex } from '../../../proto/bytes.ts'
-import type { EscrowChannel } from '../../common/channel/escrow/rules.ts'
-import type { ChannelChange } from '../../common/channel/escrow/tracker.ts'
-import type { AccountId } from '../accounts/accounts.ts'
+import { createAmount } from '../../../proto/money.ts'
+import { type AccountId, lostRefundEvent, moveEvent } from '../accounts/accounts.ts'
 import type { BooksDraft } from '../accounts/books-draft.ts'
-import type { Context } from '../context.ts'
+import type { BankContext } from '../context.ts'
 import { fundsError } from '../errors.ts'
-import { isDoubted, isOwed, neededFor } from './doubted-channels.ts'
-import { fundChannel } from './lost-channels.ts'
 import { collectTokenDebt } from './lost-tokens.ts'
 
-const mayOwe = ({ accounts, channels, tokens }: Context, key: AccountId): boolean =>
-  channels.isRecovered() || tokens.debt(accounts.heirOf(key)) !== 0n
+const mayOwe = ({ accounts, tokens }: BankContext, key: AccountId): boolean =>
+  tokens.isRecovered() || tokens.debt(accounts.heirOf(key)) !== 0n
 
-/** See `RecoveryHooks.checkUnpledged`. */
+/** Lends an account what it lacks for money that has left it (BN6). */
+export function lend({ accounts, tokens }: BankContext, draft: BooksDraft, account: AccountId, amount: bigint): void {
+  const lacking = amount - draft.balanceOf(account)
+  if (lacking <= 0n) return
+  const reference = `lent after entry ${accounts.lastEntry()}`
+  draft.mustPost(lostRefundEvent({ reference, time: Date.now(), amount: createAmount(lacking) }, account))
+  const debtor = accounts.heirOf(account)
+  draft.add(tokens.putDebt(debtor, tokens.debt(debtor) + lacking))
+}
+
+/** See `BankRecoveryHooks.checkUnpledged`. */
 export async function checkUnpledged(
-  context: Context,
+  context: BankContext,
   account: AccountId,
   amount: bigint,
   purpose: 'spending' | 'debit',
 ): Promise<void> {
   const { accounts, tokens } = context
   if (!mayOwe(context, account)) return
-  // The operator must be able to debit a thief's deposit, so a channel that may be the thief's does not block a debit.
-  const isPledge = (file: EscrowChannel): boolean =>
-    purpose === 'debit' ? !isDoubted(context, file) : isOwed(context, file)
   const heir = accounts.heirOf(account)
-  const own = (await unbackedOf(context, [heir])).filter(({ terms }) => accounts.heirOf(toHex(terms.client)) === heir)
-  // A batch from a kept file charges what a payee lacks as arrears, and a payout collects those itself.
-  const owed = tokens.debt(heir) + (purpose === 'spending' ? context.wires.arrearsOf(heir) : 0n)
-  const pledged = own.filter(isPledge).reduce((sum, file) => sum + neededFor(file), owed)
+  let pledged = tokens.debt(heir)
+  for (const hooks of context.hooks) pledged += (await hooks.pledged?.(heir, purpose)) ?? 0n
   const balance = accounts.balanceOf(account) ?? 0n
   if (pledged > 0n && balance < pledged + amount) throw fundsError(context.home, balance, pledged + amount)
 }
@@ -40,52 +42,50 @@ export async function checkUnpledged(
  * Collects what the owners of these keys owe, as far as they now have the money, and pays out the channels that were
  * waiting for it. The caller holds the `books` mutex.
  */
-export async function collectDebts(context: Context, keys: readonly AccountId[]): Promise<void> {
+export async function collectDebts(context: BankContext, keys: readonly AccountId[]): Promise<void> {
   if (!keys.some(key => mayOwe(context, key))) return
-  const debtors = new Set(keys.map(key => context.accounts.heirOf(key)))
-  await context.write((await draftCollection(context, debtors, await unbackedOf(context, [...debtors]))).operations)
+  await collect(context, [...new Set(keys.map(key => context.accounts.heirOf(key)))])
 }
 
 /** Like `collectDebts`, for all customers. */
-export async function collectAllDebts(context: Context): Promise<void> {
-  const { channels, tokens } = context
-  const files = (await channels.unbacked()).map(channel => channels.file(channel)!)
-  const { operations } = await draftCollection(context, (await tokens.debts()).keys(), files)
-  // Stores of earlier versions lack the index of these channels by party, so write it again.
-  await context.write([...files.flatMap(file => channels.putUnbacked(file, true)), ...operations])
+export const collectAllDebts = (context: BankContext): Promise<void> => collect(context, undefined)
+
+/** Collects from these debtors, or else from all, in one write. The caller holds the `books` mutex, because the draft spans reads. */
+async function collect(context: BankContext, debtors: readonly AccountId[] | undefined): Promise<void> {
+  const draft = context.draft()
+  // A recovered deposit may fund a later channel, whose entries must not get the deposit's date.
+  await context.calendar.redating(undefined, async () => {
+    for (const debtor of debtors ?? (await context.tokens.debts()).keys()) collectTokenDebt(context, draft, debtor)
+    for (const hooks of context.hooks) await hooks.collectDebts?.(draft, debtors)
+  })
+  await context.write(draft.operations)
 }
 
-/** See `RecoveryHooks.collectFromPayouts`. */
-export function collectFromPayouts(context: Context, changes: readonly ChannelChange[]): Promise<void> {
-  const debtors = changes.flatMap(change => debtorsPaidBy(context, change))
-  return collectDebts(context, debtors)
+/** See `BankRecoveryHooks.collectDebtsLater`. */
+export function collectDebtsLater(context: BankContext, keys: readonly AccountId[]): void {
+  const { books } = context
+  books.run(() => collectDebts(context, keys)).catch(error => books.isClosed || context.stopOn(error))
 }
 
 /**
- * Returns the parties of a booked payout who may owe money: the client, and the vendor if it has a debt for tokens.
- * Others are left out, because a thief can name them in any number of channels, all of which would be read each time.
+ * After a recovery, transfers come again for vendors who were paid out or have got a new key since. So the money moves
+ * to the newest key, and pays what the recovery has lent (BN6).
  */
-function debtorsPaidBy({ accounts, tokens }: Context, { file, payout }: ChannelChange): AccountId[] {
-  if (!payout || !accounts.entryOf('settle', '', file.channel)) return []
-  return tokens.debt(accounts.heirOf(payout.vendor)) > 0n ? [payout.client, payout.vendor] : [payout.client]
+export async function collectFromPayees(context: BankContext, paid: readonly Uint8Array[]): Promise<void> {
+  const { accounts, tokens } = context
+  if (!tokens.isRecovered()) return
+  const payees = [...new Set(paid.map(key => toHex(key)))]
+  const draft = context.draft()
+  for (const key of payees.filter(payee => accounts.heirOf(payee) !== payee && draft.balanceOf(payee) > 0n)) {
+    const occasion = { reference: `after entry ${accounts.lastEntry()}`, time: Date.now() }
+    draft.mustPost(moveEvent({ ...occasion, amount: createAmount(draft.balanceOf(key)) }, key, accounts.heirOf(key)))
+  }
+  await context.write(draft.operations)
+  const debtors = payees.filter(key => tokens.debt(accounts.heirOf(key)) > 0n)
+  await collectDebts(context, debtors)
 }
 
-/** A recovered deposit may fund a later channel, whose entries must not get the deposit's date. */
-function draftCollection(
-  context: Context,
-  debtors: Iterable<AccountId>,
-  files: readonly EscrowChannel[],
-): Promise<BooksDraft> {
-  return context.calendar.redating(undefined, async () => {
-    const draft = context.draft()
-    for (const debtor of debtors) collectTokenDebt(context, draft, debtor)
-    for (const file of files) fundChannel(context, draft, file)
-    return draft
-  })
-}
-
-/** Returns the channels without escrow in which the owners of these keys take part, under any of their keys. */
-async function unbackedOf({ accounts, channels }: Context, keys: readonly AccountId[]): Promise<EscrowChannel[]> {
-  const found = await Promise.all(keys.flatMap(key => accounts.keysOf(key)).map(key => channels.unbacked(key)))
-  return [...new Set(found.flat())].map(channel => channels.file(channel)!)
+/** A recovery may have lent an auditor a debit (BN6), and the auditor must not pay vendors with that money too. */
+export async function collectFromAuditor(context: BankContext, auditor: AccountId): Promise<void> {
+  if (context.tokens.debt(auditor) > 0n) await collectDebts(context, [auditor])
 }

@@ -7,9 +7,9 @@
 import { MupibError } from '../../../proto/errors.ts'
 import { verifyPayload } from '../../../proto/token.ts'
 import { encodeRecordAnswer } from '../../../proto/wire/client-messages.ts'
-import { isPruned } from '../../common/ledger-client/answers.ts'
-import type { LedgerClient, VerifiedAnswer } from '../../common/ledger-client/types.ts'
-import type { Context } from '../context.ts'
+import { isPruned } from '../../party/ledger-client/answers.ts'
+import type { LedgerClient, VerifiedAnswer } from '../../party/ledger-client/types.ts'
+import type { BankContext } from '../context.ts'
 import type { Redemptions } from '../tokens/redemption.ts'
 
 /** A stretch of the ledger that was searched, and what was paid in it for the first time. */
@@ -26,13 +26,13 @@ export interface RedeemedStretch {
 const stretchMs = 5_000
 
 /** Returns whether a record is a token block of this auditor that the bank has not paid for. */
-const isUnredeemed = ({ home, accounts }: Context, auditor: string, { digest, verdict }: VerifiedAnswer): boolean =>
+const isUnredeemed = ({ home, accounts }: BankContext, auditor: string, { digest, verdict }: VerifiedAnswer): boolean =>
   verdict.refusal === undefined &&
   home.members.ofCertificate(verdict.signer)?.name === auditor &&
   !accounts.redemption(digest)
 
 /** Returns whether a token block has consumed tokens of this bank, in a payment that their holder has signed. */
-const isDue = ({ home: { members, name } }: Context, { verdict, transactions }: VerifiedAnswer): boolean =>
+const isDue = ({ home: { members, name } }: BankContext, { verdict, transactions }: VerifiedAnswer): boolean =>
   transactions.some(
     ({ tokens, payload, signature }) =>
       tokens.some(({ use, bank }) => use === 'consumed' && members.bankOf(bank)?.name === name) &&
@@ -51,7 +51,7 @@ async function withPayments(client: LedgerClient, answer: VerifiedAnswer): Promi
  * `not_admitted`, `bad_input` if the auditor has not ended, `pruned`, and like `Redemptions.redeem`.
  */
 export async function redeemEnded(
-  context: Context,
+  context: BankContext,
   client: LedgerClient,
   redemptions: Redemptions,
   { auditor, after }: { readonly auditor: string; readonly after: number },

@@ -11,13 +11,15 @@ import { createAmount } from '../../../proto/money.ts'
 import { decodeRecord, type Return, signRecord } from '../../../proto/records.ts'
 import { createTestChannel, openingOf, type TestChannel } from '../../../proto/testing/channel.ts'
 import { keyOf } from '../../../proto/testing/fixtures.ts'
-import { ChannelStore } from '../../common/channel/escrow/store.ts'
-import { codec, column, table } from '../../common/party/table.ts'
-import { writeKeyFile } from '../../common/runtime/files.ts'
-import type { Database } from '../../common/storage/database.ts'
-import { createMemoryDatabase, type MemoryDatabase } from '../../common/storage/memory-database.ts'
+import { bankExtensions } from '../../extensions/bank.ts'
+import { ChannelStore } from '../../extensions/channels/escrow/store.ts'
+import { codec, column, table } from '../../party/table.ts'
+import { writeKeyFile } from '../../platform/runtime/files.ts'
+import type { Database } from '../../platform/storage/database.ts'
+import { createMemoryDatabase, type MemoryDatabase } from '../../platform/storage/memory-database.ts'
 import { createTestNetwork, seedOfName, type TestNetwork } from '../../testing/client.ts'
 import { admit, decideBlock, dismissUnnoted, identify, openAccount, revoke } from '../../testing/parties/bank.ts'
+import { channelsAt, reputationsAt } from '../../testing/parties/bank-world.ts'
 import { payWith, returnWith, userKey, writeHome } from '../../testing/parties/homes.ts'
 import { dyingAt, kept } from '../../testing/parties/stores.ts'
 import { eventually, until } from '../../testing/waiting.ts'
@@ -37,10 +39,11 @@ let bank: Bank
 
 beforeEach(async () => {
   vi.spyOn(NoteStore.prototype, 'put').mockReturnValue([])
+  vi.spyOn(Bank.prototype, 'fence').mockResolvedValue()
   net = await createTestNetwork({ timing: { idleMs: 100 } })
   folder = writeHome(net, 'bank')
   store = createMemoryDatabase()
-  bank = await Bank.open({ home: openBankHome(folder), database: kept(store) })
+  bank = await Bank.open({ extensions: bankExtensions, home: openBankHome(folder), database: kept(store) })
 })
 
 afterEach(async () => {
@@ -51,7 +54,13 @@ afterEach(async () => {
 
 async function restart(database: Database, recover = true, options: Partial<BankOptions> = {}): Promise<void> {
   await bank.close()
-  bank = await Bank.open({ home: openBankHome(folder), database: kept(database), recover, ...options })
+  bank = await Bank.open({
+    extensions: bankExtensions,
+    home: openBankHome(folder),
+    database: kept(database),
+    recover,
+    ...options,
+  })
   await dismissUnnoted(bank)
 }
 
@@ -67,14 +76,14 @@ const unread = (publication: number) =>
 async function openToShop(): Promise<TestChannel> {
   const terms = { network: net.ledger.network, bank: bank.home.fingerprint, openBy: Date.now() + 60_000 }
   const channel = createTestChannel({ client: alice, vendor: shop, bank: keyOf('bank') }, terms)
-  await bank.openChannel(channel)
+  await channelsAt(bank).open(channel)
   return channel
 }
 
 /** Alice pays the shop 6 of 30 through a channel. */
 async function payShop(): Promise<void> {
   const channel = await openToShop()
-  await bank.channels.close(channel.channel, channel.byVendor(2))
+  await channelsAt(bank).book.close(channel.channel, channel.byVendor(2))
 }
 
 /** The same, with money that comes in after a copy of the store was made. Returns that copy. */
@@ -110,7 +119,7 @@ it('also for a channel between two keys of one user, which only a thief of the b
   )
   net.ledger.take(openingOf(opened, keyOf('bank')))
   await restart(store)
-  await bank.channels.close(opened.channel, opened.byVendor(2))
+  await channelsAt(bank).book.close(opened.channel, opened.byVendor(2))
   expect([balance(next.key), await faults()]).toEqual([30n, []])
 })
 
@@ -129,7 +138,7 @@ it('but not for a thief’s publication, which the log does not call published',
   await open('alice', 100)
   await bank.close()
   const log = vi.fn()
-  const honest = await Bank.open({ home: openBankHome(folder), database: kept(store), log })
+  const honest = await Bank.open({ extensions: bankExtensions, home: openBankHome(folder), database: kept(store), log })
   const order = { holder: alice.publicKey, count: 1 }
   await honest.issueFinal(order)
   await restart(store.snapshot(), false)
@@ -387,9 +396,9 @@ it('also for a channel that is settled before its client has an account again', 
   await open('alice', 30)
   const terms = { network: net.ledger.network, bank: bank.home.fingerprint, openBy: Date.now() + 60_000 }
   const channel = createTestChannel({ client: alice, vendor: shop, bank: keyOf('bank') }, terms)
-  await bank.openChannel(channel)
+  await channelsAt(bank).open(channel)
   await restart(copy)
-  await bank.channels.close(channel.channel, channel.byVendor(2))
+  await channelsAt(bank).book.close(channel.channel, channel.byVendor(2))
   expect(balance(shop)).toBe(0n)
   await open('alice', 30)
   expect([balance(alice), balance(shop), await faults()]).toEqual([24n, 6n, []])
@@ -478,7 +487,7 @@ it('also from escrow that comes back only after the recovery', async () => {
   await openAccount(bank, net, 'vendor', 'shop')
   const terms = { network: net.ledger.network, bank: bank.home.fingerprint, openBy: Date.now() + 1_000 }
   net.ledger.isHolding = true
-  const opening = bank.openChannel(createTestChannel({ client: alice, vendor: shop, bank: keyOf('bank') }, terms))
+  const opening = channelsAt(bank).open(createTestChannel({ client: alice, vendor: shop, bank: keyOf('bank') }, terms))
   await until(() => Date.now() > terms.openBy, 5_000)
   const copy = store.snapshot()
   net.ledger.release()
@@ -495,11 +504,11 @@ it('also from escrow that comes back to a replaced key', async () => {
   await openAccount(bank, net, 'vendor', 'shop')
   const terms = { network: net.ledger.network, bank: bank.home.fingerprint, openBy: Date.now() + 60_000 }
   const channel = createTestChannel({ client: alice, vendor: shop, bank: keyOf('bank') }, terms)
-  await bank.openChannel(channel)
+  await channelsAt(bank).open(channel)
   const { certificate, key } = await identify(net, 'user', 'alice', userKey('next'), [toHex(alice.publicKey)])
   await bank.openAccount(certificate)
   const copy = store.snapshot()
-  await bank.channels.close(channel.channel, channel.byVendor(2))
+  await channelsAt(bank).book.close(channel.channel, channel.byVendor(2))
   await bank.openAccount(certificate)
   await buy(key, 24)
   await restart(copy)
@@ -526,10 +535,11 @@ describe('with a key that was replaced', () => {
     const copy = store.snapshot()
     const { certificate, key } = await rekey()
     await bank.openAccount(certificate)
-    for (const claim of [channel.byClient(1), channel.byVendor(2)]) await bank.channels.close(channel.channel, claim)
+    for (const claim of [channel.byClient(1), channel.byVendor(2)])
+      await channelsAt(bank).book.close(channel.channel, claim)
     await restart(copy)
     await bank.openAccount(certificate)
-    expect(await bank.reputation(toHex(key.publicKey))).toMatchObject({ reputation: 100 })
+    expect(await reputationsAt(bank).of(toHex(key.publicKey))).toMatchObject({ reputation: 100 })
   })
 
   it('a lost channel is paid from the money that is under it', async () => {
@@ -640,6 +650,41 @@ describe('with a record that is undecided here', () => {
     return held!
   }
 
+  /** Restores a copy that lacks alice's order of all her money. Returns its publication, which a validator has kept. */
+  async function withheldOrder(): Promise<Uint8Array> {
+    await open('alice', 50)
+    await open('bob', 10)
+    await openAccount(bank, net, 'auditor', 'auditor', 0, keyOf('auditor'))
+    const copy = store.snapshot()
+    const withheld = await heldBack(() => buy(alice, 50))
+    store = copy
+    await restart(store)
+    return withheld
+  }
+
+  it('a publication that its only holder releases after its number was used again changes nothing', async () => {
+    const withheld = await withheldOrder()
+    const { record, digest } = decodeRecord(withheld)
+    const anew = await buy(alice, 50)
+    expect(anew.publication).toBe(record.number)
+    net.ledger.take(withheld)
+    expect((await bank.client.lookUp(digest))?.verdict.refusal).toBe('number_used')
+    expect((await bank.redeem([spend(alice, anew)], 'operator')).balance).toBe(50n)
+    await restart(store, false)
+    await buy(bob, 4)
+    // a later recovery does not charge for the refused one either
+    await restart(store)
+    expect([balance(alice), balance(bob), await faults()]).toEqual([0n, 6n, []])
+  })
+
+  it('one that overtakes the new publication stops the bank, and the same money buys tokens once', async () => {
+    net.ledger.take(await withheldOrder())
+    await expect(buy(alice, 50)).rejects.toMatchObject({ code: 'stopped' })
+    await restart(store)
+    const orders = await bank.ordersOf(alice.publicKey)
+    expect([orders.map(({ count }) => count), balance(alice), await faults()]).toEqual([[50], 0n, []])
+  })
+
   it('one that is decided during the recovery does not answer for the next', async () => {
     await open('alice', 50)
     await open('bob', 1)
@@ -669,7 +714,7 @@ describe('with a record that is undecided here', () => {
     await bank.issue({ holder: alice.publicKey, count: 50 })
     // a thief of the key, or the lost store, gets its own onto the ledger
     const honest = bank
-    bank = await Bank.open({ home: openBankHome(folder), database: kept(theirs) })
+    bank = await Bank.open({ extensions: bankExtensions, home: openBankHome(folder), database: kept(theirs) })
     await bank.publish()
     const answer = spend(bob, bank.deliverTokens(publication, { order }))
     await bank.close()

@@ -7,35 +7,31 @@ import { certificateBytes } from '../../../proto/payment/certificate-text.ts'
 import type { Publication } from '../../../proto/records.ts'
 import { checkReason } from '../../../proto/text.ts'
 import { isoTime } from '../../../proto/time.ts'
-import { amountText } from '../../common/party/currency.ts'
-import { isOutcomeUnknown, toMupibError } from '../../common/runtime/errors.ts'
+import { amountText } from '../../party/currency.ts'
+import { isOutcomeUnknown, toMupibError } from '../../platform/runtime/errors.ts'
 import type { AccountId } from '../accounts/accounts.ts'
-import type { Context } from '../context.ts'
-import { unsealNote } from '../notes/note.ts'
-import { beforeNotes, type Lacking, type Missing, type Place, type Standing } from '../notes/store.ts'
+import type { BankContext } from '../context.ts'
+import type { ItemText } from '../extension.ts'
+import { type ExtensionItem, unsealNote } from '../notes/note.ts'
+import { beforeNotes, type Lacking, type Missing, type NotePlace, type NoteStanding } from '../notes/store.ts'
 import { collectAllDebts } from './debts.ts'
 import { isDisowned } from './lost-tokens.ts'
-import { rebook, rebookDismissed } from './rebooking.ts'
+import { extensionKindOf, rebook } from './rebooking.ts'
 
 /** A missing item as the operator sees it. */
-export interface MissingRow {
+export interface MissingRow extends ItemText {
   readonly id: string
   readonly kind: Lacking['kind']
-  readonly what: string
-  readonly advice: string
-  /** Of an import, as the operator had named it. */
-  readonly file?: string | undefined
-  /** The mark of an import or the id of a batch, by which a command finds its file. */
-  readonly mark?: string | undefined
   /** When the lost store had booked it, if its note says so. */
   readonly time?: string | undefined
 }
 
 /** Ids are the same in every recovery, so that a dismissal holds again. What a copy from before notes lacks depends on the copy. */
-const idOf = (place: Place, item: Lacking): string => (item.kind === 'unnoted' ? `0-${item.since}` : place.join('-'))
+const idOf = (place: NotePlace, item: Lacking): string =>
+  item.kind === 'unnoted' ? `0-${item.since}` : place.join('-')
 
 /** Marks a store at its first start with notes (BN8), and blocks one that is to be recovered (BN4). */
-export async function beginNotes(context: Context, recover: boolean): Promise<void> {
+export async function beginNotes(context: BankContext, recover: boolean): Promise<void> {
   const { notes, accounts } = context
   const blocked = recover ? [notes.putStanding('blocked')] : []
   if (notes.standing()) return context.write(blocked)
@@ -48,7 +44,7 @@ export async function beginNotes(context: Context, recover: boolean): Promise<vo
 }
 
 /** Lists the items of a lost note as missing, in one write. */
-export async function readNote(context: Context, note: Publication, key: SigningKey): Promise<void> {
+export async function readNote(context: BankContext, note: Publication, key: SigningKey): Promise<void> {
   const { notes, tokens } = context
   const items = unsealNote(note, key)
   if (!items) return
@@ -62,7 +58,7 @@ export async function readNote(context: Context, note: Publication, key: Signing
 }
 
 /** Books what can be booked by now, and lifts the block once nothing is missing. */
-export async function bookMissing(context: Context): Promise<void> {
+export async function bookMissing(context: BankContext): Promise<void> {
   const { notes } = context
   if (!notes.lacksAnything()) return
   await notes.rebooking(async () => {
@@ -72,30 +68,32 @@ export async function bookMissing(context: Context): Promise<void> {
       const { item } = row
       // BN10. What an import books depends on the accounts and balances of its time, so later items wait for its file.
       if (left.has('import') && item.kind !== 'import' && item.kind !== 'sealed') continue
-      const work = (): Promise<boolean> => settle(context, row, isInTurn || !isOrdered(item))
-      if (await context.calendar.redating(timeOf(item), work)) continue
+      const work = (): Promise<boolean> => settle(context, row, isInTurn || !isOrdered(context, item))
+      if (await context.calendar.redating(timeOf(context, item), work)) continue
       left.add(item.kind)
-      if (isOrdered(item) || item.kind === 'sealed') isInTurn = false
+      if (isOrdered(context, item) || item.kind === 'sealed') isInTurn = false
     }
     const isUnconfirmed = left.delete('unnoted')
-    const standing: Standing = left.size > 0 ? 'blocked' : isUnconfirmed ? 'unconfirmed' : 'whole'
+    const standing: NoteStanding = left.size > 0 ? 'blocked' : isUnconfirmed ? 'unconfirmed' : 'whole'
     if (standing !== notes.standing()) await context.write([notes.putStanding(standing)])
     if (standing === 'whole') await collectAllDebts(context)
   })
 }
 
 /** Each of these may depend on all earlier ones. */
-const isOrdered = ({ kind }: Lacking): boolean => kind === 'import' || kind === 'batch' || kind === 'decision'
+const isOrdered = (context: BankContext, item: Lacking): boolean =>
+  item.kind === 'import' || extensionKindOf(context, item)?.isOrdered === true
 
-/** Returns when the lost store had booked an item. A batch or a decision of 0.5.0 has only the time of its order. */
-function timeOf(item: Lacking): number | undefined {
-  if (item.kind === 'batch') return item.time ?? item.batch?.time
-  if (item.kind === 'decision') return item.time ?? item.decision.time
-  return 'time' in item ? item.time : undefined
-}
+/** Returns when the lost store had booked an item. */
+const timeOf = (context: BankContext, item: Lacking): number | undefined =>
+  ('time' in item ? item.time : undefined) ?? extensionKindOf(context, item)?.timeOf?.(item as ExtensionItem)
 
 /** Tries to take an item off the list (BN5), and returns whether it is gone. */
-async function settle(context: Context, row: Missing & { readonly place: Place }, isInTurn: boolean): Promise<boolean> {
+async function settle(
+  context: BankContext,
+  row: Missing & { readonly place: NotePlace },
+  isInTurn: boolean,
+): Promise<boolean> {
   const { notes } = context
   const { place, item } = row
   try {
@@ -115,85 +113,88 @@ async function settle(context: Context, row: Missing & { readonly place: Place }
 }
 
 /** Books an item, or what has to stay of a dismissed one. Returns false if it has to wait. Throws why it cannot be booked. */
-async function book(context: Context, place: Place, item: Lacking, isInTurn: boolean): Promise<boolean> {
+async function book(context: BankContext, place: NotePlace, item: Lacking, isInTurn: boolean): Promise<boolean> {
   const { notes, tokens } = context
   const [publication, at] = place
   // The operator has dismissed the whole note while it was unreadable, and may have booked its items by hand.
   if (at > 0 && notes.isDismissed(idOf([publication, 0], { kind: 'sealed' }))) return true
   if (notes.isDismissed(idOf(place, item))) {
-    if (isInTurn) await rebookDismissed(context, item)
+    if (isInTurn) await extensionKindOf(context, item)?.rebookDismissed?.(item as ExtensionItem)
     return isInTurn
   }
   if (item.kind === 'sealed') return !tokens.isHolderless(publication) || isDisowned(context, publication)
   return rebook(context, item, isInTurn)
 }
 
-const openIt = 'open the account with its certificate: mupib bank open CERTIFICATE'
-const waits = 'it is booked as soon as the items before it are'
+/** What the operator can do about a missing item. */
+export const advice = {
+  openAccount: 'open the account with its certificate: mupib bank open CERTIFICATE',
+  importFile: 'import its file: mupib bank import FILE',
+  wait: 'it is booked as soon as the items before it are',
+} as const
 
-function describe({ accounts, home }: Context, [publication]: Place, item: Lacking): [what: string, advice: string] {
+function describe(context: BankContext, [publication]: NotePlace, item: Lacking): ItemText {
+  const { accounts, home } = context
   const nameOf = (key: AccountId): string => accounts.account(accounts.heirOf(key))?.name ?? `the key ${key}`
   switch (item.kind) {
     case 'deposit':
     case 'debit':
     case 'vendor_refund': {
       const parties = [item.from, item.to].filter(key => key !== 'cash').map(nameOf)
-      return [
-        `${item.kind} "${item.reference}" of ${amountText(home, BigInt(item.amount))}: ${parties.join(' to ')}`,
-        openIt,
-      ]
+      const what = `${item.kind} "${item.reference}" of ${amountText(home, BigInt(item.amount))}: ${parties.join(' to ')}`
+      return { what, advice: advice.openAccount }
     }
     case 'account': {
       const { role, name } = parseCertificate(certificateBytes(item.certificate))
-      return [`the account of ${role} ${name}`, 'open the account of its former key first']
+      return { what: `the account of ${role} ${name}`, advice: 'open the account of its former key first' }
     }
     case 'act':
-      return [`the order to ${item.action} the account of ${item.role} ${item.name}`, waits]
-    case 'payee':
-      return [`the IBAN of ${item.payee.role} ${item.payee.name}`, openIt]
-    case 'import':
-      return [`${item.title}${item.file ? `, from ${item.file}` : ''}`, 'import its file: mupib bank import FILE']
-    case 'batch':
-      return [`batch ${item.id}`, item.batch ? waits : 'import its file: mupib bank import FILE']
-    case 'decision':
-      return [`decision ${item.decision.number}: ${item.decision.action} ${item.decision.subject}`, waits]
+      return { what: `the order to ${item.action} the account of ${item.role} ${item.name}`, advice: advice.wait }
+    case 'import': {
+      const { title, file, mark } = item
+      return { what: `${title}${file ? `, from ${file}` : ''}`, advice: advice.importFile, file, mark }
+    }
     case 'sealed':
-      return [
-        `publication ${publication}, which the bank cannot read`,
-        'name the key that signed it in "formerKeys", and start the bank with --recover again',
-      ]
+      return {
+        what: `publication ${publication}, which the bank cannot read`,
+        advice: 'name the key that signed it in "formerKeys", and start the bank with --recover again',
+      }
     case 'unnoted':
-      return [
-        `all accounts, deposits, debits, refunds, IBANs, imports and payouts between ${item.since > 0 ? isoTime(item.since) : 'the founding'} and the bank's first note, because this copy is from before notes`,
-        'book them again from your own records, and then dismiss this item',
-      ]
+      return {
+        what: `all accounts, deposits, debits, refunds, IBANs, imports and payouts between ${item.since > 0 ? isoTime(item.since) : 'the founding'} and the bank's first note, because this copy is from before notes`,
+        advice: 'book them again from your own records, and then dismiss this item',
+      }
     default:
-      return ['an item of a later release', 'upgrade, and start the bank again']
+      return (
+        extensionKindOf(context, item)?.describe(item) ?? {
+          what: 'an item of a later release',
+          advice: 'upgrade, and start the bank again',
+        }
+      )
   }
 }
 
 /** Lists what is missing, oldest first. With `filesOnly`, it leaves out the accounts and entries, which may be very many. */
-export async function listMissing(context: Context, filesOnly = false): Promise<MissingRow[]> {
+export async function listMissing(context: BankContext, filesOnly = false): Promise<MissingRow[]> {
   const rows: MissingRow[] = []
   let lacksImport = false
   for await (const { place, item, cause } of context.notes.missing()) {
-    if (filesOnly && !isOrdered(item) && item.kind !== 'unnoted') continue
-    const [what, advice] = describe(context, place, item)
+    if (filesOnly && !isOrdered(context, item) && item.kind !== 'unnoted') continue
+    const text = describe(context, place, item)
     const id = idOf(place, item)
     if (context.notes.isDismissed(id)) continue
     const { kind } = item
-    const source = kind === 'import' ? { file: item.file, mark: item.mark } : kind === 'batch' ? { mark: item.id } : {}
-    const time = timeOf(item)
-    const isWaiting = lacksImport && !isOrdered(item) && kind !== 'sealed'
-    const step = isWaiting ? waits : cause ? `${cause}; ${advice}` : advice
-    rows.push({ id, kind, what, advice: step, ...source, time: time === undefined ? undefined : isoTime(time) })
+    const time = timeOf(context, item)
+    const isWaiting = lacksImport && !isOrdered(context, item) && kind !== 'sealed'
+    const step = isWaiting ? advice.wait : cause ? `${cause}; ${text.advice}` : text.advice
+    rows.push({ id, kind, ...text, advice: step, time: time === undefined ? undefined : isoTime(time) })
     lacksImport ||= kind === 'import'
   }
   return rows
 }
 
 /** Records that the books do without a missing item. Idempotent. Throws `bad_input`, `not_found`. */
-export async function dismiss(context: Context, id: string, reason: string): Promise<void> {
+export async function dismiss(context: BankContext, id: string, reason: string): Promise<void> {
   const { notes } = context
   checkReason(reason)
   if (notes.isDismissed(id)) return

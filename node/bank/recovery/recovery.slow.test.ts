@@ -6,12 +6,14 @@ import { toHex } from '../../../proto/bytes.ts'
 import { createAmount } from '../../../proto/money.ts'
 import { createTestChannel, openingOf, type TestChannel } from '../../../proto/testing/channel.ts'
 import { keyOf } from '../../../proto/testing/fixtures.ts'
+import { bankExtensions } from '../../extensions/bank.ts'
+import { Channels } from '../../extensions/channels/bank/channels.ts'
 import { createTestNetwork, type TestNetwork } from '../../testing/client.ts'
 import { decideBlock, dismissUnnoted, openAccount } from '../../testing/parties/bank.ts'
+import { channelsAt } from '../../testing/parties/bank-world.ts'
 import { keepCopy, payWith, restoreCopy, returnWith, userKey, wipe, writeHome } from '../../testing/parties/homes.ts'
 import { eventually } from '../../testing/waiting.ts'
 import { Bank } from '../bank.ts'
-import { Channels } from '../channels/channels.ts'
 import { openBankHome } from '../home.ts'
 import { NoteStore } from '../notes/store.ts'
 
@@ -20,7 +22,7 @@ let folder: string
 let bank: Bank
 
 const open = async (recover = false): Promise<Bank> => {
-  bank = await Bank.open({ home: openBankHome(folder), recover })
+  bank = await Bank.open({ extensions: bankExtensions, home: openBankHome(folder), recover })
   await dismissUnnoted(bank)
   return bank
 }
@@ -30,7 +32,10 @@ beforeAll(async () => {
   folder = writeHome(net, 'bank')
 })
 
-beforeEach(() => void vi.spyOn(NoteStore.prototype, 'put').mockReturnValue([]))
+beforeEach(() => {
+  vi.spyOn(NoteStore.prototype, 'put').mockReturnValue([])
+  vi.spyOn(Bank.prototype, 'fence').mockResolvedValue()
+})
 
 afterAll(async () => {
   await bank.close()
@@ -64,14 +69,14 @@ it('finds the channels of the lost store, takes their escrow, and pays each once
 
   await open()
   const [settled, running] = [agree(), agree()]
-  await bank.openChannel(settled)
-  await bank.openChannel(running)
-  await bank.channels.close(settled.channel, settled.byVendor(5))
+  await channelsAt(bank).open(settled)
+  await channelsAt(bank).open(running)
+  await channelsAt(bank).book.close(settled.channel, settled.byVendor(5))
   // a client whose money came after the copy was made, and a channel that the bank signed and somebody else opens
   await openAccount(bank, net, 'user', 'bob', 40, bob)
   const unbacked = agree(bob)
-  await bank.openChannel(unbacked)
-  await bank.channels.close(unbacked.channel, unbacked.byVendor(2))
+  await channelsAt(bank).open(unbacked)
+  await channelsAt(bank).book.close(unbacked.channel, unbacked.byVendor(2))
   const late = agree()
   expect([balance(alice), balance(bob), balance(shop)]).toEqual([55n, 34n, 21n])
   await bank.close()
@@ -85,7 +90,7 @@ it('finds the channels of the lost store, takes their escrow, and pays each once
     openChannels: { count: 1, amount: 30n },
     check: { holds: false, faults: [expect.stringContaining(unbacked.channel)] },
   })
-  expect(bank.channels.show(running.channel)).toMatchObject({
+  expect(channelsAt(bank).book.show(running.channel)).toMatchObject({
     status: { state: 'open' },
     due: running.terms.expiry + 10_000,
   })
@@ -104,8 +109,8 @@ it('finds the channels of the lost store, takes their escrow, and pays each once
   await open()
   carryElsewhere(late)
   await eventually(() => expect(balance(alice)).toBe(25n), 5_000, 5)
-  await bank.channels.close(running.channel, running.byVendor(10))
-  await bank.channels.close(late.channel, late.joint(0))
+  await channelsAt(bank).book.close(running.channel, running.byVendor(10))
+  await channelsAt(bank).book.close(late.channel, late.joint(0))
   expect([balance(alice), balance(bob), balance(shop)]).toEqual([55n, 34n, 51n])
   expect(await bank.books()).toMatchObject({ own: { escrow: 0n }, check: { holds: true } })
 })
@@ -117,9 +122,9 @@ it('pays a lost channel only with its own client’s money, and takes up none th
   onTestFinished(() => adopt.mockRestore())
   const lost = agree(client)
   carryElsewhere(lost)
-  await eventually(() => expect(bank.channels.show(lost.channel).status?.state).toBe('open'), 5_000, 5)
+  await eventually(() => expect(channelsAt(bank).book.show(lost.channel).status?.state).toBe('open'), 5_000, 5)
   const before = balance(shop)
-  await bank.channels.close(lost.channel, lost.byVendor(2))
+  await channelsAt(bank).book.close(lost.channel, lost.byVendor(2))
   expect([balance(client), balance(shop) - before]).toEqual([4n, 6n])
   expect(await bank.books()).toMatchObject({ own: { escrow: 0n }, check: { holds: true } })
 
@@ -244,9 +249,9 @@ it('lets nobody spend what was paid out since the copy, while that is booked aga
   await bank.close()
   restoreCopy(store)
 
-  bank = await Bank.open({ home: openBankHome(folder), recover: true, spending: false })
+  bank = await Bank.open({ extensions: bankExtensions, home: openBankHome(folder), recover: true, spending: false })
   expect(bank.status()).toMatchObject({ state: 'no-spending' })
   await expect(bank.issue({ holder: gina.publicKey, count: 1 })).rejects.toMatchObject({ code: 'stopped' })
-  await expect(bank.openChannel(agree(gina))).rejects.toMatchObject({ code: 'stopped' })
+  await expect(channelsAt(bank).open(agree(gina))).rejects.toMatchObject({ code: 'stopped' })
   expect(await payOut()).toMatchObject({ balance: 0n, bookedBefore: undefined })
 })

@@ -5,13 +5,13 @@ import type { Digest } from '../../../proto/crypto/hash.ts'
 import { limits } from '../../../proto/limits.ts'
 import { decodeRecord, type LedgerRecord, type RecordKind, type SignedRecord } from '../../../proto/records.ts'
 import { decodeRecordAnswer, encodeRecordAnswer, type RecordAnswer } from '../../../proto/wire/client-messages.ts'
-import { emptySequence, type OwnSequence } from '../../common/party/sequence.ts'
-import { type Codec, codec, column, table } from '../../common/party/table.ts'
-import type { Database, WriteOp } from '../../common/storage/database.ts'
+import { emptySequence, type OwnSequence } from '../../party/sequence.ts'
+import { type Codec, codec, column, table } from '../../party/table.ts'
+import type { Database, WriteOp } from '../../platform/storage/database.ts'
 import { decodeIssued, publications } from './store.ts'
 
 /** An answer that was verified on arrival. */
-export interface StoredAnswer {
+export interface OwnRecordAnswer {
   readonly digest: Digest
   readonly answer: RecordAnswer
 }
@@ -22,7 +22,7 @@ export type SequenceKind = (typeof sequenceKinds)[number]
 
 type RecordOf<K extends RecordKind> = SignedRecord<Extract<LedgerRecord, { kind: K }>>
 
-const answerCodec: Codec<StoredAnswer> = {
+const answerCodec: Codec<OwnRecordAnswer> = {
   encode: ({ digest, answer }) => new Writer(256).digest(digest).bytes(encodeRecordAnswer(answer)).finish(),
   decode(row) {
     const reader = new Reader(row)
@@ -60,11 +60,11 @@ export class OwnRecordStore {
     return records.return.put([record.number], bytes)
   }
 
-  answer(kind: SequenceKind, number: number): StoredAnswer | undefined {
+  answer(kind: SequenceKind, number: number): OwnRecordAnswer | undefined {
     return answers[kind].get(this.#database, [number])
   }
 
-  putAnswer(kind: SequenceKind, number: number, stored: StoredAnswer): WriteOp {
+  putAnswer(kind: SequenceKind, number: number, stored: OwnRecordAnswer): WriteOp {
     return answers[kind].put([number], stored)
   }
 

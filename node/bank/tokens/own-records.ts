@@ -1,15 +1,23 @@
 // Numbers the bank's publications and returns, submits them to the ledger, and stores the answers in order. Each record
-// is on disk before it is submitted, so a restart submits it again. node/common/party/sequence.ts has the rules.
+// is on disk before it is submitted, so a restart submits it again. node/party/sequence.ts has the rules.
+//
+// A publication of tokens goes to one validator, which gossips it. Notes and returns go to all, because bookings and
+// refunds wait for them; a note takes its undecided predecessors along.
+//
+// So a lost store may leave a publication with a single validator, which can release it at any time. Nobody has its
+// tokens, because the bank hands them out only once it is final. If the restored bank has had another one decided under
+// that number, the ledger refuses the old one, and nothing changes. If the old one wins, the ledger refuses the new one
+// and the bank stops, and a recovery charges the old one's orders. No money has left the bank in between (BN2, BN11).
 //
 // Limit: A bank on an old copy of its store may reuse the number of a publication or a return that the ledger has not
-// decided yet. It stops when the ledger refuses the second record.
+// decided yet. It stops if the ledger decides the lost store's record first. Validators keep the two records as evidence.
 
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import { MupibError } from '../../../proto/errors.ts'
-import type { LedgerRecord, SequenceHead, SignedRecord } from '../../../proto/records.ts'
+import { isNote, type LedgerRecord, type SequenceHead, type SignedRecord } from '../../../proto/records.ts'
 import type { Refusal } from '../../../proto/verdict.ts'
-import type { LedgerClient, VerifiedAnswer } from '../../common/ledger-client/types.ts'
-import { lostRecords } from '../../common/party/decided-records.ts'
+import { lostRecords } from '../../party/decided-records.ts'
+import type { LedgerClient, VerifiedAnswer } from '../../party/ledger-client/types.ts'
 import {
   appendToSequence,
   checkAgainstLedger,
@@ -17,14 +25,14 @@ import {
   nextInSequence,
   type OwnSequence,
   oldCopyHint,
-} from '../../common/party/sequence.ts'
-import type { WriteOp } from '../../common/storage/database.ts'
-import type { Context } from '../context.ts'
-import { type SequenceKind, type StoredAnswer, sequenceKinds } from './own-record-store.ts'
+} from '../../party/sequence.ts'
+import type { WriteOp } from '../../platform/storage/database.ts'
+import type { BankContext } from '../context.ts'
+import { type OwnRecordAnswer, type SequenceKind, sequenceKinds } from './own-record-store.ts'
 
 /** Updates the books after a decision, in the same write as the given operations. */
 export interface DecisionHandler {
-  decided(kind: SequenceKind, number: number, stored: StoredAnswer, operations: readonly WriteOp[]): Promise<void>
+  decided(kind: SequenceKind, number: number, stored: OwnRecordAnswer, operations: readonly WriteOp[]): Promise<void>
   /** Handles records that will never be on the ledger, in order: the first was refused, and the rest with it. */
   voided(
     kind: SequenceKind,
@@ -34,7 +42,7 @@ export interface DecisionHandler {
   ): Promise<void>
 }
 
-type RecordsContext = Pick<Context, 'records' | 'sequences' | 'write' | 'log' | 'stopOn'>
+type RecordsContext = Pick<BankContext, 'records' | 'sequences' | 'write' | 'log' | 'stopOn'>
 
 export class OwnRecords {
   readonly #context: RecordsContext
@@ -45,12 +53,14 @@ export class OwnRecords {
    * Submitted and undecided records. By digest, because a refused record's number is used again while answers to
    * later ones are still on their way.
    */
-  readonly #deciding = new Map<Digest, Promise<StoredAnswer>>()
+  readonly #deciding = new Map<Digest, Promise<OwnRecordAnswer>>()
   /**
    * For each record, a promise for it and all before it. Callers share these, or memory would grow quadratically during
    * an outage of the ledger.
    */
   readonly #decidingUpTo = new Map<Digest, Promise<void>>()
+  /** The lowest number of a publication that was signed since the start. */
+  #firstSigned = Number.POSITIVE_INFINITY
 
   constructor(
     context: RecordsContext,
@@ -66,6 +76,11 @@ export class OwnRecords {
 
   sequence(kind: SequenceKind): OwnSequence {
     return this.#sequences[kind]
+  }
+
+  /** Whether the ledger has accepted a publication that was signed since the start. It accepts none of a lost store after that. */
+  get hasPublished(): boolean {
+    return this.#sequences.publication.decided.number >= this.#firstSigned
   }
 
   /**
@@ -121,17 +136,21 @@ export class OwnRecords {
   /** Adds a stored record with the next number. */
   append(kind: SequenceKind, record: SignedRecord<LedgerRecord>): void {
     this.#sequences[kind] = appendToSequence(this.#sequences[kind], record.digest)
+    if (kind === 'publication') this.#firstSigned = Math.min(this.#firstSigned, record.record.number)
   }
 
-  /** Submits the open records of a kind, up to a number, once each. Resolves when all are decided; throws if one fails. */
-  submitOpen(kind: SequenceKind, upTo = Number.POSITIVE_INFINITY): Promise<void> {
+  /**
+   * Submits the open records of a kind, up to a number, once each. Resolves when all are decided; throws if one fails.
+   * `via` names the validator that is to gossip publications of tokens.
+   */
+  submitOpen(kind: SequenceKind, upTo = Number.POSITIVE_INFINITY, via?: string): Promise<void> {
     const { decided, open } = this.#sequences[kind]
     const wanted = open.slice(0, Math.max(0, upTo - decided.number))
     const known = wanted.findLastIndex(({ digest }) => this.#decidingUpTo.has(digest))
     let all = known < 0 ? Promise.resolve() : this.#decidingUpTo.get(wanted[known]!.digest)!
     for (const { number, digest } of wanted.slice(known + 1)) {
       const forget = (): void => void this.#decidingUpTo.delete(digest)
-      all = Promise.all([all, this.submit(kind, number)]).then(forget)
+      all = Promise.all([all, this.submit(kind, number, via)]).then(forget)
       all.catch(forget)
       this.#decidingUpTo.set(digest, all)
     }
@@ -142,7 +161,7 @@ export class OwnRecords {
    * Submits an open record once, after those before it, and stores the answer. Answers arrive in any order and are
    * stored in order of numbers, without a gap: a restart takes every record below the newest answer for decided.
    */
-  submit(kind: SequenceKind, number: number): Promise<StoredAnswer> {
+  submit(kind: SequenceKind, number: number, via?: string): Promise<OwnRecordAnswer> {
     const { records, sequences: mutex } = this.#context
     const { decided: last, open } = this.#sequences[kind]
     const at = number - last.number - 1
@@ -154,7 +173,8 @@ export class OwnRecords {
     if (record?.digest !== digest) throw new MupibError('bug', `${kind} ${number} is open and not stored`)
     const previous = open[at - 1]
     const before = previous && this.#untilClosed(kind, previous)
-    const decided = this.#client.submit(record).then(
+    const hasTokens = record.record.kind === 'publication' && !isNote(record.record)
+    const decided = this.#client.submit(record, hasTokens ? (via ?? true) : undefined).then(
       async answer => {
         await before
         return mutex.run(() => this.#conclude(kind, number, answer))
@@ -187,10 +207,10 @@ export class OwnRecords {
     return this.#sequences[kind].open.some(head => head.digest === digest)
   }
 
-  async #conclude(kind: SequenceKind, number: number, answered: VerifiedAnswer): Promise<StoredAnswer> {
+  async #conclude(kind: SequenceKind, number: number, answered: VerifiedAnswer): Promise<OwnRecordAnswer> {
     const { digest, verdict, answer } = answered
     if (verdict.refusal !== undefined) return this.#refuse(kind, number, digest, verdict.refusal)
-    const stored: StoredAnswer = { digest, answer }
+    const stored: OwnRecordAnswer = { digest, answer }
     const { sequence } = decideInSequence(this.#sequences[kind], digest, false)
     await this.#handler.decided(kind, number, stored, [this.#context.records.putAnswer(kind, number, stored)])
     this.#sequences[kind] = sequence

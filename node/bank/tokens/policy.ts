@@ -1,11 +1,12 @@
 // Decides who gets tokens: anybody with an account and the money, or only those whom an auditor trusts.
 
 import { MupibError } from '../../../proto/errors.ts'
-import { passOnFrom, replyBytes, signedCall } from '../../common/http/client.ts'
-import type { CertificateChecks } from '../../common/http/identity.ts'
-import { identityOf } from '../../common/party/party-home.ts'
-import { serviceNamed } from '../../common/party/services.ts'
-import { SingleFlight } from '../../common/runtime/mutex.ts'
+import { identityOf } from '../../party/party-home.ts'
+import { auditorRequests } from '../../party/requests/auditor.ts'
+import { serviceNamed } from '../../party/services.ts'
+import { passOnFrom, replyBytes, signedCall } from '../../platform/http/client.ts'
+import type { CertificateChecks } from '../../platform/http/identity.ts'
+import { SingleFlight } from '../../platform/runtime/mutex.ts'
 import type { AccountId } from '../accounts/accounts.ts'
 import type { BankHome } from '../home.ts'
 
@@ -45,7 +46,7 @@ export function createTrustPolicy(
   async function askBlockSize(account: AccountId): Promise<number | MupibError> {
     try {
       const peer = serviceNamed(home.servicesFile, auditor, 'auditor')
-      const asked = signedCall<{ blockSize?: unknown }>(caller, peer, 'GET', `/trust/${account}`)
+      const asked = signedCall<{ blockSize?: unknown }>(caller, peer, ...auditorRequests.trust({ user: account }))
       const { blockSize } = await asked.catch(passOnFrom(auditor))
       if (typeof blockSize === 'number' && Number.isSafeInteger(blockSize)) return blockSize
       throw new MupibError('refused', `${auditor} did not say how far it trusts this user`)

@@ -1,15 +1,15 @@
 // Decides when stored publications go to the ledger. An operator may issue tokens now and publish them later, so the
 // bank stores the number up to which publishing was requested.
 
-import { commandReachMs } from '../../common/party/reach-ledger.ts'
-import { atMost } from '../../common/runtime/timers.ts'
-import type { WriteOp } from '../../common/storage/database.ts'
+import { commandReachMs } from '../../party/reach-ledger.ts'
+import { atMost } from '../../platform/runtime/timers.ts'
+import type { WriteOp } from '../../platform/storage/database.ts'
 import { listPublications, type PublicationSummary } from '../accounts/statements.ts'
-import type { Context } from '../context.ts'
+import type { BankContext } from '../context.ts'
 import type { OwnRecords } from './own-records.ts'
 
 export class Publisher {
-  readonly #context: Context
+  readonly #context: BankContext
   readonly #records: OwnRecords
   #upTo: number
   /** Resolves once `#upTo` is on disk. */
@@ -17,7 +17,7 @@ export class Publisher {
   /** Set while a refusal is being written. */
   #releasing: Promise<void> | undefined
 
-  constructor(context: Context, records: OwnRecords) {
+  constructor(context: BankContext, records: OwnRecords) {
     this.#context = context
     this.#records = records
     this.#upTo = context.tokens.publishUpTo()
@@ -45,7 +45,7 @@ export class Publisher {
    * Submits the publications up to a number. Resolves once they are final, or if an earlier refusal has voided them.
    * Throws the ledger's refusal if it refuses one now.
    */
-  async publish(upTo: number): Promise<void> {
+  async publish(upTo: number, via?: string): Promise<void> {
     // While a refusal is being written, `upTo` names a void publication. Storing it would publish the next one that
     // gets this number.
     if (upTo > this.#upTo && this.#releasing === undefined) {
@@ -55,13 +55,13 @@ export class Publisher {
     await this.#written
     // A refusal may have been written meanwhile, and have deleted records that the sequence still lists. Do not submit
     // those.
-    await (upTo > this.#upTo ? this.#releasing : this.#records.submitOpen('publication', upTo))
+    await (upTo > this.#upTo ? this.#releasing : this.#records.submitOpen('publication', upTo, via))
   }
 
   /** Submits all open publications, and returns their numbers. */
-  async publishAll(): Promise<number[]> {
+  async publishAll(via?: string): Promise<number[]> {
     const numbers = this.#records.sequence('publication').open.map(({ number }) => number)
-    await this.publish(numbers.at(-1) ?? 0)
+    await this.publish(numbers.at(-1) ?? 0, via)
     // a refusal that was being written at the start may have voided some
     return numbers.filter(number => number <= this.#records.sequence('publication').decided.number)
   }

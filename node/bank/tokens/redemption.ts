@@ -12,11 +12,11 @@ import { createAmount } from '../../../proto/money.ts'
 import { verifyPayload } from '../../../proto/token.ts'
 import type { TokenVerdict, TransactionVerdict } from '../../../proto/verdict.ts'
 import { decodeRecordAnswer } from '../../../proto/wire/client-messages.ts'
-import type { LedgerClient, VerifiedAnswer } from '../../common/ledger-client/types.ts'
+import type { LedgerClient, VerifiedAnswer } from '../../party/ledger-client/types.ts'
 import type { Redemption } from '../accounts/account-tables.ts'
 import { type AccountId, redeemEvent, repayEvent } from '../accounts/accounts.ts'
 import type { BooksDraft } from '../accounts/books-draft.ts'
-import type { Context } from '../context.ts'
+import type { BankContext } from '../context.ts'
 import { noAccountError } from '../errors.ts'
 
 export interface Redeemed extends Omit<Redemption, 'auditor' | 'time'> {
@@ -47,10 +47,10 @@ const isSignedBy = (holder: Uint8Array, { payload, signature }: TransactionVerdi
   verifyPayload(payload, holder, signature)
 
 export class Redemptions {
-  readonly #context: Context
+  readonly #context: BankContext
   readonly #client: LedgerClient
 
-  constructor(context: Context, client: LedgerClient) {
+  constructor(context: BankContext, client: LedgerClient) {
     this.#context = context
     this.#client = client
   }
@@ -83,8 +83,7 @@ export class Redemptions {
         return { ...redeemed, amount: redeemed.amount - this.#repay(draft, block) }
       })
       await this.#context.write(draft.operations)
-      // A recovery may have lent the auditor a debit (BN6), and it must not pay vendors with that money too.
-      if (this.#context.tokens.debt(first.auditor) > 0n) await this.#context.recovery.collectDebts([first.auditor])
+      await this.#context.recovery.afterRedemption(first.auditor)
       return { results, balance: this.#context.accounts.balanceOf(first.auditor)! }
     })
   }

@@ -12,13 +12,13 @@ import { type GivenBack, paymentDigest, returnTo } from '../../../proto/payment/
 import { type Return, signRecord } from '../../../proto/records.ts'
 import type { LooseToken } from '../../../proto/token.ts'
 import { decodeTransactionVerdict, type TokenVerdict } from '../../../proto/verdict.ts'
-import { KeyedMutex } from '../../common/runtime/mutex.ts'
-import type { WriteOp } from '../../common/storage/database.ts'
 import { layOutTokens } from '../../ledger/form.ts'
+import { KeyedMutex } from '../../platform/runtime/mutex.ts'
+import type { WriteOp } from '../../platform/storage/database.ts'
 import { type AccountId, refundEvent } from '../accounts/accounts.ts'
-import type { Context } from '../context.ts'
+import type { BankContext } from '../context.ts'
 import { noAccountError } from '../errors.ts'
-import type { StoredAnswer } from './own-record-store.ts'
+import type { OwnRecordAnswer } from './own-record-store.ts'
 import type { OwnRecords } from './own-records.ts'
 import { checkReturn, checkUnspent } from './rules.ts'
 
@@ -49,7 +49,7 @@ const tokensIn = ({ groups, payment }: Return): LooseToken[] =>
   payment.tokens.map(token => ({ ...token, group: groups[token.group]! }))
 
 export class Returns {
-  readonly #context: Context
+  readonly #context: BankContext
   readonly #records: OwnRecords
   /**
    * A holder's next return waits for the last one's verdict. By then its tokens are known to be used, and no holder
@@ -63,7 +63,7 @@ export class Returns {
   readonly #attempts = new KeyedMutex<Digest>()
   readonly #underWay = new Set<SignedReturn>()
 
-  constructor(context: Context, records: OwnRecords) {
+  constructor(context: BankContext, records: OwnRecords) {
     this.#context = context
     this.#records = records
   }
@@ -104,7 +104,7 @@ export class Returns {
   }
 
   /** Has the ledger decide a return, unless it already has. */
-  async #decide(payment: SignedReturn, payload: Digest): Promise<StoredAnswer & { readonly number: number }> {
+  async #decide(payment: SignedReturn, payload: Digest): Promise<OwnRecordAnswer & { readonly number: number }> {
     const { tokens, records, sequences } = this.#context
     if (tokens.returnOf(payload) === undefined) await this.#checkUnspent(payment)
     // one record at a time, because the next one names its digest, and a refused one's number is used again
@@ -151,7 +151,7 @@ export class Returns {
   }
 
   /** Refunds the tokens that a decided return has consumed, in one write with `operations`. */
-  async refund(record: Return, { digest, answer }: StoredAnswer, operations: readonly WriteOp[]): Promise<void> {
+  async refund(record: Return, { digest, answer }: OwnRecordAnswer, operations: readonly WriteOp[]): Promise<void> {
     await this.#context.books.run(async () => {
       const { log, accounts, recovery } = this.#context
       // Refund to the holder's newest key, because any debts of the holder have moved there.
@@ -187,7 +187,7 @@ export class Returns {
 }
 
 /** Returns the digest of the payment with which the holder returned the tokens. */
-export const payloadOfReturn = ({ network, name }: Context['home'], record: Return): Digest =>
+export const payloadOfReturn = ({ network, name }: BankContext['home'], record: Return): Digest =>
   paymentDigest(network, { ...returnTo(name, record.payment.time), tokens: tokensIn(record) })
 
 function verdictsOf(leaves: readonly Uint8Array[]): readonly TokenVerdict[] {

@@ -6,15 +6,15 @@ import { signatureBytes } from '../../../proto/crypto/keys.ts'
 import { type ErrorCode, errorCodes } from '../../../proto/errors.ts'
 import { limits } from '../../../proto/limits.ts'
 import { decodeRecord, type Publication, type SignedRecord } from '../../../proto/records.ts'
-import { codec, column, table } from '../../common/party/table.ts'
-import type { Database, WriteOp } from '../../common/storage/database.ts'
+import { type Codec, codec, column, table } from '../../party/table.ts'
+import type { Database, WriteOp } from '../../platform/storage/database.ts'
 import { signedAmount } from '../accounts/account-tables.ts'
 import type { AccountId } from '../accounts/accounts.ts'
 import { type HolderShare, orderBytes, type TokenOrder, type ValuedOrder } from './rules.ts'
 import type { TokenUse } from './token-use.ts'
 
 /** An issued publication. */
-export interface Issued {
+export interface IssuedPublication {
   readonly record: SignedRecord<Publication>
   readonly shares: readonly HolderShare[]
   /** The bank's signature on each token, concatenated. */
@@ -40,7 +40,7 @@ export interface PaidOrder extends ValuedOrder {
 
 const sharesMax = limits.publicationTokens
 
-function encodeIssued({ record, shares, signatures }: Issued): Uint8Array {
+function encodeIssued({ record, shares, signatures }: IssuedPublication): Uint8Array {
   const writer = new Writer(record.bytes.length + signatures.length + shares.length * 56 + 16)
     .bytes(record.bytes)
     .u32(shares.length)
@@ -49,7 +49,7 @@ function encodeIssued({ record, shares, signatures }: Issued): Uint8Array {
   return writer.bytes(signatures).finish()
 }
 
-export function decodeIssued(bytes: Uint8Array): Issued {
+export function decodeIssued(bytes: Uint8Array): IssuedPublication {
   const reader = new Reader(bytes)
   const record = decodeRecord(reader.bytes(limits.recordBytes)) as SignedRecord<Publication>
   const count = reader.count(sharesMax)
@@ -112,7 +112,7 @@ function decodeUse(bytes: Uint8Array): TokenUse {
   return use
 }
 
-/** Number → an `Issued`. The rows are large, so they stay bytes until a reader calls `decodeIssued`. */
+/** Number → an `IssuedPublication`. The rows are large, so they stay bytes until a reader calls `decodeIssued`. */
 export const publications = table(0x10, [column.number], codec.bytes)
 /** The number up to which publications are to be submitted. */
 const publishUpTo = table(0x14, [], codec.number)
@@ -141,6 +141,15 @@ const uncredited = table(0xc7, [column.number], codec.flag)
 /** Has its row from the start of a recovery until the operator confirms that all auditors have redeemed again. */
 const creditsHeld = table(0xc8, [], codec.flag)
 
+/** Earlier versions wrote an empty row, which reads as 0. */
+const recoveryTimeCodec: Codec<number> = {
+  encode: codec.number.encode,
+  decode: row => (row.length > 0 ? codec.number.decode(row) : 0),
+}
+
+/** The time of the last recovery. If set, the store was an old copy once. */
+const recovered = table(0x3f, [], recoveryTimeCodec)
+
 export class BankStore {
   readonly #database: Database
 
@@ -148,12 +157,12 @@ export class BankStore {
     this.#database = database
   }
 
-  publication(number: number): Issued | undefined {
+  publication(number: number): IssuedPublication | undefined {
     const row = publications.get(this.#database, [number])
     return row && decodeIssued(row)
   }
 
-  putPublication(issued: Issued): WriteOp {
+  putPublication(issued: IssuedPublication): WriteOp {
     return publications.put([issued.record.record.number], encodeIssued(issued))
   }
 
@@ -261,6 +270,20 @@ export class BankStore {
 
   putRecovering(isRecovering: boolean): WriteOp {
     return isRecovering ? recovering.put([], true) : recovering.delete([])
+  }
+
+  /** Returns whether the store was an old copy once. */
+  isRecovered(): boolean {
+    return recovered.has(this.#database, [])
+  }
+
+  /** Returns the time of the last recovery, in milliseconds since 1970; 0 without one, or if an earlier version made it. */
+  recoveredAt(): number {
+    return recovered.get(this.#database, []) ?? 0
+  }
+
+  putRecovered(time: number): WriteOp {
+    return recovered.put([], time)
   }
 
   /** Returns a lost store's publications with tokens of unknown holders. */

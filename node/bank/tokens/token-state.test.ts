@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest'
 import { paymentDigest, returnTo, returnToJson } from '../../../proto/payment/payment.ts'
 import { signPayload } from '../../../proto/token.ts'
-import type { Identity } from '../../common/http/identity.ts'
+import type { Identity } from '../../platform/http/identity.ts'
 import { ServedBank } from '../../testing/parties/bank-service.ts'
 import { returnWith } from '../../testing/parties/homes.ts'
 import { eventually } from '../../testing/waiting.ts'

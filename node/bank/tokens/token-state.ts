@@ -4,9 +4,9 @@ import { setImmediate } from 'node:timers/promises'
 import { bytesEqual } from '../../../proto/bytes.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { parseSerial } from '../../../proto/serial.ts'
-import type { Context } from '../context.ts'
+import type { BankContext } from '../context.ts'
 import type { Returns } from './returns.ts'
-import type { Issued } from './store.ts'
+import type { IssuedPublication } from './store.ts'
 import { unusableOf } from './token-use.ts'
 
 export type TokenKnown = 'unknown' | 'queued' | 'consumed'
@@ -15,13 +15,13 @@ const notIssued = (serial: string): MupibError => new MupibError('not_found', `t
 
 /** Returns the states of a holder's tokens by serial. Throws `usage`, `not_found`, `holder_mismatch`. */
 export async function tokenStates(
-  context: Context,
+  context: BankContext,
   returns: Returns,
   holder: Uint8Array,
   serials: readonly string[],
 ): Promise<Record<string, TokenKnown>> {
   const places = serials.map(serial => ({ serial, ...parseSerial(serial) }))
-  const read = new Map<number, { readonly shares: Issued['shares']; readonly count: number }>()
+  const read = new Map<number, { readonly shares: IssuedPublication['shares']; readonly count: number }>()
   const { members, name } = context.home
   for (const { serial, bank, publication, index } of places) {
     if (bank !== name && members.find('bank', bank)) throw notIssued(serial)

@@ -18,10 +18,11 @@ import type { Presented } from '../../auditor/authorization/payment-store.ts'
 import type { AuditorHome } from '../../auditor/home.ts'
 import { openAuditorHome } from '../../auditor/home.ts'
 import { createAuditorServer } from '../../auditor/service.ts'
-import type { Identity } from '../../common/http/identity.ts'
-import { identityOf } from '../../common/party/party-home.ts'
-import { writeKeyFile } from '../../common/runtime/files.ts'
-import type { Database } from '../../common/storage/database.ts'
+import { auditorExtensions } from '../../extensions/auditor.ts'
+import { identityOf } from '../../party/party-home.ts'
+import type { Identity } from '../../platform/http/identity.ts'
+import { writeKeyFile } from '../../platform/runtime/files.ts'
+import type { Database } from '../../platform/storage/database.ts'
 import type { Founding } from '../client.ts'
 import { seedOfName } from '../client.ts'
 import { admit, identify, openAccount, revoke } from './bank.ts'
@@ -88,7 +89,13 @@ export class AuditorWorld extends BankWorld {
 
   /** Opens the auditor of a home, which may have been closed before. */
   async auditorAt(home: AuditorHome, database?: Database, recover = false): Promise<Auditor> {
-    const auditor = await Auditor.open({ home, recover, without: this.without, ...(database ? { database } : {}) })
+    const auditor = await Auditor.open({
+      home,
+      extensions: auditorExtensions,
+      recover,
+      without: this.without,
+      ...(database ? { database } : {}),
+    })
     auditor.failed.catch(() => {})
     return auditor
   }

@@ -11,9 +11,10 @@ import { createBankServer } from '../../bank/api/service.ts'
 import { Bank } from '../../bank/bank.ts'
 import { openBankHome } from '../../bank/home.ts'
 import { type IssuePolicy, openPolicy } from '../../bank/tokens/policy.ts'
-import { type Peer, signedCall } from '../../common/http/client.ts'
-import { CertificateChecks, type Identity } from '../../common/http/identity.ts'
-import { identityOf } from '../../common/party/party-home.ts'
+import { bankExtensions } from '../../extensions/bank.ts'
+import { identityOf } from '../../party/party-home.ts'
+import { type Peer, signedCall } from '../../platform/http/client.ts'
+import { CertificateChecks, type Identity } from '../../platform/http/identity.ts'
 import { createTestNetwork, type Founding, type TestNetwork } from '../client.ts'
 import { until } from '../waiting.ts'
 import { admit, identify } from './bank.ts'
@@ -61,7 +62,11 @@ export class ServedBank {
   ): Promise<ServedBank> {
     const net = await createTestNetwork(founding)
     const home = openBankHome(writeHome(net, 'bank', config))
-    const bank = await Bank.open({ home, policy: { refusalOf: account => policy().refusalOf(account) } })
+    const bank = await Bank.open({
+      extensions: bankExtensions,
+      home,
+      policy: { refusalOf: account => policy().refusalOf(account) },
+    })
     const operator = identityOf(home)
     const checks = new CertificateChecks(home.roots)
     const server = createBankServer(bank, { identity: operator, checks })

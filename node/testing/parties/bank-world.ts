@@ -8,9 +8,11 @@ import { keyOf } from '../../../proto/testing/fixtures.ts'
 import { createBankServer } from '../../bank/api/service.ts'
 import { Bank } from '../../bank/bank.ts'
 import { openBankHome } from '../../bank/home.ts'
-import { CertificateChecks } from '../../common/http/identity.ts'
-import { identityOf } from '../../common/party/party-home.ts'
-import { writeKeyFile } from '../../common/runtime/files.ts'
+import { bankExtensions } from '../../extensions/bank.ts'
+import { bankChannels } from '../../extensions/channels/bank/extension.ts'
+import { identityOf } from '../../party/party-home.ts'
+import { CertificateChecks } from '../../platform/http/identity.ts'
+import { writeKeyFile } from '../../platform/runtime/files.ts'
 import { createTestNetwork, type Founding, seedOfName, type TestNetwork } from '../client.ts'
 import { admit, identify, revoke } from './bank.ts'
 import { writeHome } from './homes.ts'
@@ -23,8 +25,14 @@ export interface Founded {
 /** Creates a network with its bank, which has `config` in its config.json. The caller closes both. */
 export async function foundBank(founding?: Founding, config: Record<string, unknown> = {}): Promise<Founded> {
   const net = await createTestNetwork(founding)
-  return { net, bank: await Bank.open({ home: openBankHome(writeHome(net, 'bank', config)) }) }
+  return {
+    net,
+    bank: await Bank.open({ extensions: bankExtensions, home: openBankHome(writeHome(net, 'bank', config)) }),
+  }
 }
+
+export const channelsAt = (bank: Bank) => bank.part(bankChannels).channels
+export const reputationsAt = (bank: Bank) => bank.part(bankChannels).reputations
 
 function serverOf(bank: Bank): FastifyInstance {
   const checks = new CertificateChecks(bank.home.roots)
@@ -60,7 +68,7 @@ export class BankWorld {
     fs.copyFileSync(path.join(this.bank.home.dir, 'config.json'), path.join(folder, 'config.json'))
     writeKeyFile(path.join(folder, 'key.json'), seedOfName(name))
     fs.writeFileSync(path.join(folder, 'certificate.pem'), certificateToPem(certificate))
-    const bank = await Bank.open({ home: openBankHome(folder) })
+    const bank = await Bank.open({ extensions: bankExtensions, home: openBankHome(folder) })
     this.onClose(() => bank.close())
     await this.serve(name, serverOf(bank))
     return bank
@@ -80,7 +88,7 @@ export class BankWorld {
     await this.#stopServing()
     await this.bank.close()
     await meanwhile(store)
-    this.bank = await Bank.open({ home: openBankHome(dir), recover, spending })
+    this.bank = await Bank.open({ extensions: bankExtensions, home: openBankHome(dir), recover, spending })
     await this.serveBank()
   }
 

@@ -2,18 +2,19 @@
 
 import { toHex } from '../../../proto/bytes.ts'
 import { type Certificate, parseCertificate } from '../../../proto/certificates.ts'
+import { ruleVersions } from '../../../proto/charter/charter.ts'
 import { Roots } from '../../../proto/charter/roots.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import type { SigningKey } from '../../../proto/crypto/keys.ts'
 import { issueCertificate } from '../../../proto/issuing.ts'
 import { createAmount } from '../../../proto/money.ts'
 import type { HolderPayment } from '../../../proto/payment/payment.ts'
-import { type Membership, type Role, signRecord } from '../../../proto/records.ts'
+import { type Membership, type Role, signRecord, unnumbered } from '../../../proto/records.ts'
 import { keyOf } from '../../../proto/testing/fixtures.ts'
 import { encodeRecordAnswer } from '../../../proto/wire/client-messages.ts'
 import type { Bank } from '../../bank/bank.ts'
-import type { Identity } from '../../common/http/identity.ts'
 import { layOutTokens } from '../../ledger/form.ts'
+import type { Identity } from '../../platform/http/identity.ts'
 import type { TestLedger, TestNetwork } from '../client.ts'
 import { userKey } from './homes.ts'
 
@@ -103,7 +104,7 @@ export async function openAccount(
   return identity
 }
 
-/** Makes the ledger decide a token block of an auditor; returns its encoded certified answer. */
+/** Makes the ledger decide a token block of an auditor, in a batch if its rules have those; returns its encoded certified answer. */
 export function decideBlock(
   ledger: TestLedger,
   user: SigningKey,
@@ -121,5 +122,8 @@ export function decideBlock(
     { kind: 'tokenBlock', ...heading, user: user.publicKey, pending, terms, groups, transactions },
     key,
   )
+  const batch = { kind: 'tokenBatch', network, signer, ...unnumbered, blocks: [record] } as const
+  if (ledger.epochs.present.rules >= ruleVersions.batches) ledger.take(signRecord(batch, key).bytes)
+  // Like an auditor, it submits the block alone if its batch was refused.
   return encodeRecordAnswer(ledger.answers.get(ledger.take(record.bytes))!)
 }

@@ -1,13 +1,13 @@
 // Channels for tests: terms and keys that are the same in every run, and the two ends of a channel without a wire.
 
-import type { Payment } from '../../../proto/channel/payment.ts'
+import type { ChannelPayment } from '../../../proto/channel/payment.ts'
 import { PaywordChain } from '../../../proto/channel/payword-chain.ts'
 import { type ChannelTerms, channelDigest, type LockSuiteName } from '../../../proto/channel/terms.ts'
 import { hashParts, sha256, sha256Hex, zeroDigest } from '../../../proto/crypto/hash.ts'
 import { type SigningKey, signingKeyFromSeed } from '../../../proto/crypto/keys.ts'
 import { lockSuite } from '../../../proto/locks/suites.ts'
-import type { VendorContext } from '../../till/channels/vendor-rules.ts'
-import type { ClientContext } from '../../wallet/channels/client-rules.ts'
+import type { ClientContext } from '../../extensions/channels/buyer/client-rules.ts'
+import type { VendorContext } from '../../extensions/channels/seller/vendor-rules.ts'
 
 const named = (text: string): Uint8Array => sha256(Buffer.from(text))
 const keyOfName = (name: string): SigningKey => signingKeyFromSeed(named(name))
@@ -19,7 +19,7 @@ export interface TestChannel {
   readonly client: ClientContext
   readonly vendor: VendorContext
   /** What the vendor has stored. */
-  readonly stored: Map<number, Payment>
+  readonly stored: Map<number, ChannelPayment>
 }
 
 /** Creates both contexts of a channel. */
@@ -47,7 +47,7 @@ export function testChannel(
     windowMs: 60_000,
   }
   const channel = channelDigest(terms)
-  const stored = new Map<number, Payment>()
+  const stored = new Map<number, ChannelPayment>()
   const expiryMarginMs = 10_000
   return {
     stored,

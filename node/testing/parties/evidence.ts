@@ -17,8 +17,9 @@ import {
 } from '../../../proto/statements.ts'
 import { digestOfName, keyOf, testGenesis } from '../../../proto/testing/fixtures.ts'
 import { groupDigest, type LooseToken, signPayload, signToken, TokenHasher } from '../../../proto/token.ts'
-import type { Identity } from '../../common/http/identity.ts'
+import { decodeRecordAnswer } from '../../../proto/wire/client-messages.ts'
 import { layOutTokens } from '../../ledger/form.ts'
+import type { Identity } from '../../platform/http/identity.ts'
 import { TestLedger, type TestNetwork } from '../client.ts'
 import { decideBlock, identify } from './bank.ts'
 import { type PaymentParts, payWith, returnWith, userKey } from './homes.ts'
@@ -41,6 +42,33 @@ function identifyAll(net: TestNetwork): Promise<Identity[]> {
 
 const hasher = new TokenHasher()
 
+interface IssueParts {
+  readonly published?: boolean
+  readonly publication?: number
+  readonly lifeMs?: number
+  readonly issuedAt?: number
+}
+
+/** Issues tokens, signed and by default also published by the bank. */
+export function issueTo(ledger: TestLedger, holder: Uint8Array, count: number, parts: IssueParts = {}): LooseToken[] {
+  const { network, genesis } = ledger
+  const bank = genesis.members.find(({ role }) => role === 'bank')!.certificate.fingerprint
+  const head = ledger.head('publication', bank, undefined)
+  const { published = true, publication = head.number + 1, lifeMs = hourMs, issuedAt = Date.now() } = parts
+  const times = { value: 1n, issuedAt, payBy: issuedAt + lifeMs - 1, expiry: issuedAt + lifeMs }
+  const group = { bank, publication, ...times, holder }
+  const digest = groupDigest(bytesOfHex(network), group)
+  const tokens = Array.from({ length: count }, (_, index) => {
+    return { group, index, signature: signToken(digest, index, keyOf('bank')) }
+  })
+  if (!published) return tokens
+  hasher.group(digest)
+  const hashes = concatBytes(...tokens.map(({ index, signature }) => hasher.hash(index, signature)))
+  const heading = { network, signer: bank, number: publication, previous: head.digest }
+  ledger.take(signRecord({ kind: 'publication', ...heading, ...times, hashes }, keyOf('bank')).bytes)
+  return tokens
+}
+
 /** Returns a proof about a transaction of a decided block, or about one of its tokens. */
 export type Prove = (transaction: number, token?: number) => VerdictProof
 
@@ -62,8 +90,9 @@ export class Scene {
     this.otherAuditor = otherAuditor!
   }
 
-  static async set(): Promise<Scene> {
-    const genesis = await testGenesis()
+  /** @param rules by default genesis names none; from 5 on each token block comes in a batch */
+  static async set(rules?: number): Promise<Scene> {
+    const genesis = await testGenesis(4, [], {}, {}, rules)
     const ledger = new TestLedger(genesis)
     const net = { genesis, ledger } as TestNetwork
     return new Scene(ledger, await identifyAll(net))
@@ -73,30 +102,18 @@ export class Scene {
     return this.ledger.network
   }
 
+  /** The digest of the token block or other record that was answered last. */
+  get lastRecord(): Digest {
+    return [...this.ledger.answers.keys()].at(-1)!
+  }
+
   get bank(): Digest {
     return this.ledger.genesis.members.find(({ role }) => role === 'bank')!.certificate.fingerprint
   }
 
-  /** Issues tokens to alice, signed and by default also published by the bank. */
-  issue(
-    count: number,
-    parts: { published?: boolean; publication?: number; lifeMs?: number; issuedAt?: number } = {},
-  ): LooseToken[] {
-    const { network, bank, ledger } = this
-    const head = ledger.head('publication', bank, undefined)
-    const { published = true, publication = head.number + 1, lifeMs = hourMs, issuedAt = Date.now() } = parts
-    const times = { value: 1n, issuedAt, payBy: issuedAt + lifeMs - 1, expiry: issuedAt + lifeMs }
-    const group = { bank, publication, ...times, holder: this.alice.key.publicKey }
-    const digest = groupDigest(bytesOfHex(network), group)
-    const tokens = Array.from({ length: count }, (_, index) => {
-      return { group, index, signature: signToken(digest, index, keyOf('bank')) }
-    })
-    if (!published) return tokens
-    hasher.group(digest)
-    const hashes = concatBytes(...tokens.map(({ index, signature }) => hasher.hash(index, signature)))
-    const heading = { network, signer: bank, number: publication, previous: head.digest }
-    ledger.take(signRecord({ kind: 'publication', ...heading, ...times, hashes }, keyOf('bank')).bytes)
-    return tokens
+  /** Issues tokens to alice. */
+  issue(count: number, parts?: IssueParts): LooseToken[] {
+    return issueTo(this.ledger, this.alice.key.publicKey, count, parts)
   }
 
   pay(tokens: readonly LooseToken[], parts: PaymentParts = {}): PresentedPayment {
@@ -105,9 +122,8 @@ export class Scene {
 
   /** Makes the auditor put payments into a block, and the ledger decide it. */
   decide(payments: readonly HolderPayment[], pending = false, signer?: Digest): Prove {
-    decideBlock(this.ledger, this.alice.key, payments, pending, signer)
     const { network, ledger } = this
-    const answer = ledger.answers.get(ledger.order.at(-1)!.digest)!
+    const answer = decodeRecordAnswer(decideBlock(ledger, this.alice.key, payments, pending, signer))
     return (transaction, token) =>
       createProof(answer, network, { transaction, ...(token === undefined ? {} : { token }) })
   }

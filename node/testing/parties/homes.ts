@@ -11,8 +11,8 @@ import { type PresentedPayment, paymentDigest, returnTo } from '../../../proto/p
 import { keyOf } from '../../../proto/testing/fixtures.ts'
 import type { LooseToken } from '../../../proto/token.ts'
 import { signPayload } from '../../../proto/token.ts'
-import { UnpaidStorage } from '../../common/party/unpaid-storage.ts'
-import { writeKeyFile } from '../../common/runtime/files.ts'
+import { UnpaidStorage } from '../../party/unpaid-storage.ts'
+import { writeKeyFile } from '../../platform/runtime/files.ts'
 import { seedOfName, type TestNetwork } from '../client.ts'
 
 /**

@@ -1,5 +1,6 @@
 // Vendors, wallets and their bank, with scripted validators, an auditor that says whatever a test wants, and stores
 // that fail. For tests.
+
 import * as fs from 'node:fs'
 import * as path from 'node:path'
 import type { FastifyInstance } from 'fastify'
@@ -20,21 +21,18 @@ import { keyOf } from '../../../proto/testing/fixtures.ts'
 import { Auditor } from '../../auditor/auditor.ts'
 import { openAuditorHome } from '../../auditor/home.ts'
 import { createAuditorServer } from '../../auditor/service.ts'
-import { answerEach } from '../../common/http/batcher.ts'
-import { CertificateChecks, type Identity } from '../../common/http/identity.ts'
-import { bodyLimits, callerOf, createServer } from '../../common/http/server.ts'
-import { identityOf } from '../../common/party/party-home.ts'
-import type { PartyLog } from '../../common/party/party-log.ts'
-import { writeKeyFile } from '../../common/runtime/files.ts'
-import type { Database } from '../../common/storage/database.ts'
-import type { StreamChannels } from '../../till/channels/streams.ts'
-import { openVendorHome } from '../../till/home.ts'
-import { createVendorServer } from '../../till/service.ts'
-import type { TillTabs } from '../../till/tabs/tabs.ts'
-import type { TillCore } from '../../till/till.ts'
-import { openVendor } from '../../till/vendor.ts'
+import { auditorExtensions } from '../../extensions/auditor.ts'
+import { createVendorServer, type OpenVendor, openVendor, openVendorHome } from '../../extensions/till.ts'
+import { FullWallet } from '../../extensions/wallet.ts'
+import { identityOf } from '../../party/party-home.ts'
+import type { PartyLog } from '../../party/party-log.ts'
+import { answerEach } from '../../platform/http/batcher.ts'
+import { CertificateChecks, type Identity } from '../../platform/http/identity.ts'
+import { bodyLimits } from '../../platform/http/request.ts'
+import { callerOf, createServer } from '../../platform/http/server.ts'
+import { writeKeyFile } from '../../platform/runtime/files.ts'
+import type { Database } from '../../platform/storage/database.ts'
 import { openWalletHome } from '../../wallet/home.ts'
-import { WalletCore } from '../../wallet/wallet.ts'
 import { seedOfName, type TestNetwork } from '../client.ts'
 import { identify, openAccount } from './bank.ts'
 import { BankWorld, foundBank } from './bank-world.ts'
@@ -170,11 +168,7 @@ export class ScriptedAuditor {
 }
 
 /** A till that serves. */
-export interface ServedTill {
-  readonly till: TillCore
-  /** Present if its config has channels. */
-  readonly channels: StreamChannels | undefined
-  readonly tabs: TillTabs
+export interface ServedTill extends OpenVendor {
   readonly url: string
   /** The kinds of what it has logged. */
   readonly logged: readonly string[]
@@ -213,7 +207,7 @@ export class PartyWorld extends BankWorld {
 
   async #serveAuditor(folder: string, recover: boolean, without: string[] = []): Promise<Auditor> {
     const home = openAuditorHome(folder)
-    const auditor = await Auditor.open({ home, recover, without })
+    const auditor = await Auditor.open({ extensions: auditorExtensions, home, recover, without })
     const options = { identity: identityOf(home), checks: auditor.checks }
     const server = createAuditorServer(auditor, options)
     this.#auditors.set(home.name, { auditor, server })
@@ -253,10 +247,11 @@ export class PartyWorld extends BankWorld {
     const home = openVendorHome(folder)
     const logged: string[] = []
     const log: PartyLog = ({ kind }) => void logged.push(kind)
-    const { till, channels, tabs } = await openVendor(home, database ? { database, log } : { log })
+    const vendor = await openVendor(home, database ? { database, log } : { log })
+    const { till, tabs } = vendor
     till.failed.catch(() => {})
     const checks = new CertificateChecks(home.roots)
-    const server = createVendorServer(till, { identity: identityOf(home), checks }, channels)
+    const server = await createVendorServer(vendor, { identity: identityOf(home), checks })
     const url = await this.serve(home.name, server)
     let stopped: Promise<void> | undefined
     const stop = (): Promise<void> => {
@@ -264,24 +259,24 @@ export class PartyWorld extends BankWorld {
       return stopped
     }
     this.onClose(stop)
-    return { till, channels, tabs, url, logged, stop }
+    return { ...vendor, url, logged, stop }
   }
 
   /** Opens a wallet whose user has this much money at the bank. The same name is the same user again. */
-  async wallet(name: string, money = 0, own: Record<string, unknown> = {}, database?: Database): Promise<WalletCore> {
+  async wallet(name: string, money = 0, own: Record<string, unknown> = {}, database?: Database): Promise<FullWallet> {
     const folder = await writePartyHome(this.net, 'user', name, { auditor: 'auditor', ...own })
     await openAccount(this.bank, this.net, 'user', name, money)
     return this.openWallet(folder, database)
   }
 
-  async openWallet(folder: string, database?: Database): Promise<WalletCore> {
-    const wallet = await WalletCore.open({ home: openWalletHome(folder), ...(database ? { database } : {}) })
+  async openWallet(folder: string, database?: Database): Promise<FullWallet> {
+    const wallet = await FullWallet.open({ home: openWalletHome(folder), ...(database ? { database } : {}) })
     this.onClose(() => wallet.close())
     return wallet
   }
 
   /** Returns the user's balance at the bank. */
-  moneyOf(wallet: WalletCore): bigint {
+  moneyOf(wallet: FullWallet): bigint {
     return this.bank.account(toHex(wallet.home.key.publicKey)).balance
   }
 }

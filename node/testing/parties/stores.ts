@@ -1,7 +1,7 @@
 // Stores for tests that stop a party and open it again on what it has written.
 import { setImmediate as nextTurn, setTimeout as pause } from 'node:timers/promises'
 import { MupibError } from '../../../proto/errors.ts'
-import type { Database } from '../../common/storage/database.ts'
+import type { Database } from '../../platform/storage/database.ts'
 
 /** Returns a store that remains open when its users close it. As on disk, a write cannot be read back at once. */
 export const kept = (database: Database): Database => ({

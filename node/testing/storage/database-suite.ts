@@ -1,8 +1,8 @@
 // Tests that every implementation of the storage port must pass.
 import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { type Database, type IterateOptions, type WriteOp, wholeRange } from '../../common/storage/database.ts'
-import { prefixes, rangeOf } from '../../common/storage/keys.ts'
+import { type Database, type IterateOptions, type WriteOp, wholeRange } from '../../platform/storage/database.ts'
+import { prefixes, rangeOf } from '../../platform/storage/keys.ts'
 
 const bytes = (...values: number[]): Uint8Array => Uint8Array.from(values)
 const put = (key: Uint8Array, value: Uint8Array): WriteOp => ({ type: 'put', key, value })

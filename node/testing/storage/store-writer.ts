@@ -1,8 +1,8 @@
 // A process for tests: opens the store named by its argument and writes synced batches until it is killed or a write
 // fails. Prints the number of each acknowledged batch, or the error's code.
 import { MupibError } from '../../../proto/errors.ts'
-import { blockKey, newestVotesKey } from '../../common/storage/keys.ts'
-import { openLevelDatabase } from '../../common/storage/level-database.ts'
+import { blockKey, newestVotesKey } from '../../platform/storage/keys.ts'
+import { openLevelDatabase } from '../../platform/storage/level-database.ts'
 
 // By default this signal kills a process. Node resets it to that default, but a server that reaches a file size limit
 // gets an error instead.

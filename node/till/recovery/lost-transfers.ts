@@ -15,12 +15,14 @@ import type { Digest } from '../../../proto/crypto/hash.ts'
 import { MupibError, transientCodes } from '../../../proto/errors.ts'
 import { FieldReader } from '../../../proto/field-reader.ts'
 import { type SignedStatement, statementToJson, type Transfer } from '../../../proto/statements.ts'
-import { type CallerIdentity, replyBytes, signedCall } from '../../common/http/client.ts'
-import type { CertificateChecks } from '../../common/http/identity.ts'
-import { identityOf, type PartyHome } from '../../common/party/party-home.ts'
-import { serviceNamed } from '../../common/party/services.ts'
-import { toMupibError } from '../../common/runtime/errors.ts'
-import { sendParts } from '../../common/runtime/parts.ts'
+import { identityOf, type PartyHome } from '../../party/party-home.ts'
+import { bankRequests } from '../../party/requests/bank.ts'
+import { serviceNamed } from '../../party/services.ts'
+import { type CallerIdentity, replyBytes, signedCall } from '../../platform/http/client.ts'
+import type { CertificateChecks } from '../../platform/http/identity.ts'
+import type { HttpCall } from '../../platform/http/request.ts'
+import { toMupibError } from '../../platform/runtime/errors.ts'
+import { sendParts } from '../../platform/runtime/parts.ts'
 import type { Replay, Sale, VendorStore } from '../store.ts'
 
 /** A transfer, with the number of its sale. */
@@ -99,7 +101,7 @@ export class LostTransfers {
     this.#waiting.delete(bank)
     if (samples.length > 0 && (await this.#send(bank, [samples], newPass(mark))).length === samples.length)
       this.#retryLater(bank, mark, samples)
-    const starts = await this.#call(bank, 'GET', `/starts?after=${handledLoss(this.#home, this.#store, bank)}`)
+    const starts = await this.#call(bank, bankRequests.starts({ after: handledLoss(this.#home, this.#store, bank) }))
     const hasRecovered = starts.boolean('hasRecovered')
     const needsAll = hasRecovered || hasNewRevocation(this.#home, this.#store, bank)
     const recent = needsAll ? 0 : starts.integer('booksUpTo', 0, Number.MAX_SAFE_INTEGER) - settledMsMax
@@ -141,7 +143,7 @@ export class LostTransfers {
     let hasGap = false
     const send = async (part: readonly SaleTransfer[]): Promise<void> => {
       try {
-        const reply = await this.#call(bank, 'POST', '/transfers', { transfers: part.map(statementToJson) })
+        const reply = await this.#call(bank, bankRequests.transfer({ body: { transfers: part.map(statementToJson) } }))
         const results = reply.array('results', part.length) as readonly ({ readonly state?: unknown } | null)[]
         for (const [at, signed] of part.entries()) {
           const isUnpaid = results[at]?.state === 'insufficient_funds' || results[at]?.state === 'no_account'
@@ -162,14 +164,8 @@ export class LostTransfers {
     return [...unpaid.values()]
   }
 
-  async #call(bank: string, method: 'GET' | 'POST', path: string, body?: object): Promise<FieldReader> {
-    const reply = await signedCall(
-      this.#caller,
-      serviceNamed(this.#home.servicesFile, bank, 'bank'),
-      method,
-      path,
-      body,
-    )
+  async #call(bank: string, call: HttpCall): Promise<FieldReader> {
+    const reply = await signedCall(this.#caller, serviceNamed(this.#home.servicesFile, bank, 'bank'), ...call)
     return new FieldReader(reply, `the reply of ${bank}`, 'malformed')
   }
 }

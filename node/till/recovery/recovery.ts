@@ -4,13 +4,13 @@
 
 import { statementToText } from '../../../proto/payment/authorization.ts'
 import type { SignedStatement, Transfer } from '../../../proto/statements.ts'
-import type { MemberNews } from '../../common/party/members/member-news.ts'
-import type { RecoveryHooks, TillContext } from '../sales.ts'
+import type { MemberNews } from '../../party/members/member-news.ts'
+import type { TillContext, TillRecoveryHooks } from '../sales.ts'
 import { itemOfSale, type Sale } from '../store.ts'
 import { LostSales } from './lost-sales.ts'
 import { LostTransfers } from './lost-transfers.ts'
 
-export class TillRecovery implements RecoveryHooks {
+export class TillRecovery implements TillRecoveryHooks {
   readonly #till: TillContext
   readonly #news: MemberNews
   readonly #answersStored: () => Promise<unknown>

@@ -5,15 +5,15 @@ import { zeroDigest } from '../../../proto/crypto/hash.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { testGenesis } from '../../../proto/testing/fixtures.ts'
 import { type ClientMessage, decodeClientFrame, encodeClientFrame } from '../../../proto/wire/client-messages.ts'
-import { networkLimits } from '../../common/p2p/limits.ts'
-import type { Session } from '../../common/p2p/sessions.ts'
+import { networkLimits } from '../../platform/p2p/limits.ts'
+import type { Session } from '../../platform/p2p/sessions.ts'
 import { TestLedger } from '../../testing/ledger.ts'
-import { FairQueue } from '../mempool/fair-queue.ts'
+import { TimeSlicer } from '../mempool/time-slicer.ts'
 import { Clients, type ClientsPorts } from './clients.ts'
 
 it('does no work for a session that ended while its frames waited', async () => {
   const status = vi.fn()
-  const clients = new Clients({ inbox: new FairQueue(5), status } as Partial<ClientsPorts> as ClientsPorts)
+  const clients = new Clients({ inbox: new TimeSlicer(5), status } as Partial<ClientsPorts> as ClientsPorts)
   const session = { peerId: 'mallory', isOpen: true, bufferedBytes: 0 }
   const handled = clients.open(session as Session).onFrame(encodeClientFrame({ id: 1, type: 'queryStatus' }))
   session.isOpen = false
@@ -21,10 +21,24 @@ it('does no work for a session that ended while its frames waited', async () => 
   expect(status).not.toHaveBeenCalled()
 })
 
+it('P2: gossips a record that it already holds if the client asks for that, but only once', async () => {
+  const gossip = vi.fn()
+  const taken = { state: 'known', signed: {} }
+  const ports = { inbox: new TimeSlicer(5), admission: { take: () => taken }, gossip }
+  const session = { peerId: 'auditor', isOpen: true, bufferedBytes: 0 }
+  const { onFrame } = new Clients(ports as unknown as ClientsPorts).open(session as Session)
+  const gossiped: number[] = []
+  for (const sentToAll of [true, false, false]) {
+    await onFrame(encodeClientFrame({ id: 1, type: 'submit', record: Uint8Array.of(1), sentToAll, answer: false }))
+    gossiped.push(gossip.mock.calls.length)
+  }
+  expect(gossiped).toEqual([0, 1, 1])
+})
+
 /** Serves sessions that ask for a record. `served` lists the answers, and each adds `answerBytes` that wait to be read. */
 function recordServer(answerBytes = 0) {
   const chain = { finalRecord: () => undefined }
-  const clients = new Clients({ inbox: new FairQueue(5), chain } as unknown as ClientsPorts)
+  const clients = new Clients({ inbox: new TimeSlicer(5), chain } as unknown as ClientsPorts)
   const served: string[] = []
   const open = (peerId: string) => {
     const read = Promise.withResolvers()
@@ -150,7 +164,7 @@ it.each<ClientMessage>([
     throw new MupibError('not_found', 'in vain')
   }
   const chain = { answer: toil, mustHave: toil, finalRecord: () => undefined }
-  const ports = { inbox: new FairQueue(5), chain, status: () => ({ height: 1 }), blame: () => {} }
+  const ports = { inbox: new TimeSlicer(5), chain, status: () => ({ height: 1 }), blame: () => {} }
   const clients = new Clients(ports as unknown as ClientsPorts)
   const served: string[] = []
   const session = (peerId: string) => {
@@ -201,7 +215,7 @@ it('reads no more of a block for a follower that has hung up', async () => {
     send: () => sent.resolve(),
     drained: () => drained.promise,
   }
-  const ports = { inbox: new FairQueue(5), chain, status: () => ({ height: 1 }) }
+  const ports = { inbox: new TimeSlicer(5), chain, status: () => ({ height: 1 }) }
   const { onFrame, onClose } = new Clients(ports as unknown as ClientsPorts).open(session as unknown as Session)
   await onFrame(encodeClientFrame({ id: 1, type: 'follow', fromHeight: 1, kinds: ['publication'] }))
   await sent.promise

@@ -258,7 +258,7 @@ describe('clients', () => {
       const signed = record(client, 'publication', 1, zeroDigest, i)
       const name = `${client}/${i}`
       mempool.add(signed, name)
-      mempool.expect(signed.digest, checks)
+      mempool.setExpectedChecks(signed.digest, checks)
       mempool.newlyReady(name, start)
       return signed.digest
     })
@@ -327,7 +327,7 @@ describe('a client that is given up', () => {
     for (const signed of [first!, second!, third]) mempool.add(signed, 's')
     mempool.newlyReady('s', start)
     expect(mempool.clients()).toEqual([first!.record.signer, third.record.signer])
-    expect(mempool.giveUp(first!.record.signer)).toEqual([first!.digest, second!.digest, third.digest])
+    expect(mempool.evictClient(first!.record.signer)).toEqual([first!.digest, second!.digest, third.digest])
     expect(mempool.clients()).toEqual([third.record.signer])
     expect(mempool.proposedOnly).toEqual(new Set([first!.digest, second!.digest]))
     expect(mempool.newlyReady('s', start)).toEqual([])

@@ -4,7 +4,7 @@ import pino from 'pino'
 import type { Effect } from '../../../consensus/types.ts'
 import { printableJson } from '../../../proto/json.ts'
 import { isoTime } from '../../../proto/time.ts'
-import { logOutput } from '../../common/runtime/log-output.ts'
+import { logOutput } from '../../platform/runtime/log-output.ts'
 import type { LogLevel } from '../config.ts'
 import type { Commit } from '../replica/executor.ts'
 import type { Roster } from '../roster.ts'
@@ -76,8 +76,12 @@ export function handoverEvent({ epoch, standing }: Roster, tookMs: number): LogE
     : logEvent('info', `epoch ${epoch.number} has a final block`, event)
 }
 
-/** Describes a commit. */
-export function finalBlockEvent({ tip, records, verdicts }: Commit): LogEvent {
+/** Describes a commit, or one stored block. */
+export function finalBlockEvent({
+  tip,
+  records,
+  verdicts,
+}: Pick<Commit, 'tip' | 'verdicts'> & { readonly records: readonly unknown[] }): LogEvent {
   const { block, stateRoot } = tip
   const { height, view, time } = block.header
   const event = {

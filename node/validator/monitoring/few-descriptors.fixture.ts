@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { boundConnections } from '../../common/http/http-server.ts'
+import { boundConnections } from '../../platform/http/http-server.ts'
 
 const server = createServer((_, response) => response.end(readFileSync(new URL(import.meta.url))))
 boundConnections(server)

@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import * as http from 'node:http'
 import * as net from 'node:net'
 import { afterEach, expect, it, onTestFinished, vi } from 'vitest'
-import { readPage } from '../../common/http/client.ts'
+import { readPage } from '../../platform/http/client.ts'
 import { stopAfter } from '../../testing/p2p.ts'
 import { until } from '../../testing/waiting.ts'
 import { type NodeEvent, type NodeReader, startHttp } from './http.ts'
@@ -40,7 +40,7 @@ async function listen(): Promise<{ url: string; socket: net.Socket }> {
   return { url, socket }
 }
 
-const tell = (event: NodeEvent): void => {
+const emit = (event: NodeEvent): void => {
   for (const listener of [...listeners]) listener(event)
 }
 
@@ -48,15 +48,15 @@ it('cuts a reader off that does not keep up, and survives what is told in the sa
   const { socket } = await listen()
   socket.pause()
   const words = 'x'.repeat(100_000)
-  for (let count = 0; count < 400; count++) tell({ type: 'block', words })
+  for (let count = 0; count < 400; count++) emit({ type: 'block', words })
   await until(() => listeners.size === 0)
-  tell({ type: 'block' })
+  emit({ type: 'block' })
 })
 
 it('forgets a reader that has gone', async () => {
   const { socket, url } = await listen()
   socket.destroy()
-  for (let count = 0; count < 20; count++) tell({ type: 'block', count })
+  for (let count = 0; count < 20; count++) emit({ type: 'block', count })
   await until(() => listeners.size === 0)
   expect((await fetch(`${url}/status`)).status).toBe(200)
 })
@@ -141,7 +141,7 @@ it.for([
   const statuses = (pages: string[]) => Promise.all(pages.map(async page => (await fetch(outer + page)).status))
   expect(await statuses(['/alive', '/status', '/metrics', '/charters'])).toEqual(Array(4).fill(200))
   const closed = ['/blocks', '/blocks/1', '/heights/ab', '/tokens/bank-1-0', '/records/ab', '/evidence', '/events']
-  expect(await statuses(closed)).toEqual(Array(7).fill(403))
+  expect(await statuses([...closed, '/records/bank-1/arrival'])).toEqual(Array(8).fill(403))
   expect(await readPage(url, '/evidence')).toEqual([])
   await expect(readPage(outer, '/evidence')).rejects.toThrow('MUPIB_METRICS_TOKEN')
   vi.stubEnv('MUPIB_METRICS_TOKEN', 'secret\n')

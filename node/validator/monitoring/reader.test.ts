@@ -1,7 +1,8 @@
 // Pages that anybody may ask for, in states in which they once failed.
 import { afterEach, expect, it, vi } from 'vitest'
-import { type ChannelOpen, unnumbered } from '../../../proto/records.ts'
+import { type ChannelOpen, type Publication, unnumbered } from '../../../proto/records.ts'
 import { createTestChannel } from '../../../proto/testing/channel.ts'
+import { sealNote } from '../../bank/notes/note.ts'
 import { keyOf, TestNetwork } from '../../testing/network.ts'
 import { Hand } from '../../testing/records.ts'
 import { ChainStore } from '../replica/chain-store.ts'
@@ -28,6 +29,24 @@ it("shows a channel's record with its amounts", async () => {
   const signed = hand.sign<ChannelOpen>({ kind: 'channelOpen', nonce: 1, terms, signatures }, unnumbered)
   await net.reach((await (await net.client('bank')).submit(signed)).height)
   expect(await net.get(0, `/records/${signed.digest}`)).toMatchObject({ channel: { paid: '0', returned: '0' } })
+})
+
+it("does not take a bank's note for a token", async () => {
+  net = await TestNetwork.create({ validators: 1 })
+  await net.start(0)
+  const [hand, client] = [new Hand(net, 'bank'), await net.client('bank')]
+  const before = hand.publication(1, 'ann').signed
+  const { value, issuedAt, payBy, expiry } = before.record as Publication
+  const { count: _, ...sealed } = sealNote([], keyOf('bank'))
+  const note = hand.sign<Publication>({ kind: 'publication', value, issuedAt, payBy, expiry, ...sealed })
+  for (const signed of [before, note, hand.publication(1, 'ann').signed])
+    await net.reach((await client.submit(signed)).height)
+  const pages = [1, 2, 3].map(async number => (await fetch(`${net.validator(0).http}/tokens/bank-${number}-0`)).json())
+  expect(await Promise.all(pages)).toMatchObject([
+    { state: 'unspent' },
+    { error: { code: 'not_found', message: expect.stringContaining('bank-2 is a note') } },
+    { state: 'unspent' },
+  ])
 })
 
 it('shows who consumed a token, and refuses names that are none', async () => {

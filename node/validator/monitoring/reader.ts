@@ -5,22 +5,28 @@ import { encodeHeader } from '../../../proto/chain.ts'
 import type { Epochs } from '../../../proto/charter/epochs.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import { MupibError } from '../../../proto/errors.ts'
+import { type FeedBlock, type FeedPage, showVerdict } from '../../../proto/feed.ts'
 import { encodeFinality } from '../../../proto/finality.ts'
 import { answerToJson } from '../../../proto/proof.ts'
+import { decodeRecord, isNote } from '../../../proto/records.ts'
 import { parseSerial } from '../../../proto/serial.ts'
 import { isoTime } from '../../../proto/time.ts'
 import { decodeRecordVerdict, decodeTransactionVerdict } from '../../../proto/verdict.ts'
-import { codeOf, isDamage } from '../../common/runtime/faults.ts'
-import type { Database } from '../../common/storage/database.ts'
 import { isExpired } from '../../ledger/publications.ts'
-import { listMembers, tokenHistory } from '../../ledger/queries.ts'
+import { listMembers, sequenceOfSigner, tokenHistory } from '../../ledger/queries.ts'
 import type { SignedUse } from '../../ledger/rows.ts'
+import { digestAt, headOf } from '../../ledger/sequences.ts'
 import type { StateReader } from '../../ledger/state.ts'
+import { codeOf, isDamage } from '../../platform/runtime/faults.ts'
+import type { Database } from '../../platform/storage/database.ts'
 import { answerTo } from '../client-api/answers.ts'
 import type { ChainStore, StoredBlock } from '../replica/chain-store.ts'
 import { listEvidence } from '../replica/evidence.ts'
 import type { Executor } from '../replica/executor.ts'
-import type { ListedBlock, NodeEvent, NodeReader, ShownBlock } from './http.ts'
+import { batchedIn } from '../snapshots/chain-checks.ts'
+import { type ArrivalSources, showArrival } from './arrival.ts'
+import { finalBlockEvent } from './events.ts'
+import { cursorOf, type ListedBlock, type NodeEvent, type NodeReader, type ShownBlock } from './http.ts'
 import type { Metrics } from './metrics.ts'
 
 function nameOfSigner(state: StateReader, signer: Digest): string | undefined {
@@ -32,7 +38,7 @@ function nameOfSigner(state: StateReader, signer: Digest): string | undefined {
 function showUse(executor: Executor, chain: ChainStore, use: SignedUse): Record<string, unknown> | undefined {
   const decision = chain.decision(use.record)
   if (!decision) return undefined
-  const { record } = executor.record(use.record)!
+  const { record } = decodeRecord(chain.finalRecord(use.record)!)
   const { kind, signer, number } = record
   return {
     record: use.record,
@@ -46,6 +52,14 @@ function showUse(executor: Executor, chain: ChainStore, use: SignedUse): Record<
   }
 }
 
+/** The state counts a note's hash as a token, so only the record of a publication tells the two apart. */
+function isNoteAt(state: StateReader, chain: ChainStore, bank: Digest, number: number): boolean {
+  const sequence = sequenceOfSigner(state, bank, 'publication', undefined)!
+  const bytes = chain.finalRecord(digestAt(state, sequence, headOf(state, sequence), number))
+  const record = bytes && decodeRecord(bytes).record
+  return record?.kind === 'publication' && isNote(record)
+}
+
 /** Shows a token's history on the ledger. Throws `not_found` if it was never published. */
 function showToken(executor: Executor, chain: ChainStore, text: string): Record<string, unknown> {
   const { bank, publication, index } = parseSerial(text)
@@ -55,6 +69,8 @@ function showToken(executor: Executor, chain: ChainStore, text: string): Record<
   for (const { fingerprint } of member.certificates) {
     const history = tokenHistory(state, fingerprint, publication, index, chain.horizon)
     if (!history) continue
+    if (history.publication.count === 1 && !history.consumed && isNoteAt(state, chain, fingerprint, publication))
+      throw new MupibError('not_found', `${bank}-${publication} is a note of the bank's bookings, and has no tokens`)
     const { value, issuedAt, payBy, expiry } = history.publication
     const consumed = history.consumed && showUse(executor, chain, history.consumed)
     const hasExpired = !history.consumed && isExpired(state, history.publication, executor.tip.block.header.time)
@@ -89,14 +105,15 @@ function showRecord(executor: Executor, chain: ChainStore, digest: string): Reco
     if (executor.holds(digest)) throw new MupibError('undecided', 'the record is held and not decided yet')
     throw new MupibError('not_found', `no record ${digest} is known here`)
   }
-  const { user, channel, ...verdict } = decodeRecordVerdict(answer.recordLeaf)
+  const verdict = decodeRecordVerdict(answer.recordLeaf)
   if (verdict.transactions > answer.transactionLeaves.length) throw chain.prunedError(digest)
+  const isBatch = verdict.kind === 'tokenBatch'
   return {
-    ...verdict,
-    ...(user && { user: { ...user, key: toHex(user.key) } }),
-    ...(channel && { channel: { ...channel, paid: String(channel.paid), returned: String(channel.returned) } }),
+    ...showVerdict(verdict),
     height: chain.decision(digest)?.height,
-    payments: answer.transactionLeaves.map(leaf => {
+    ...(answer.batch && { batch: decodeRecordVerdict(answer.batch.leaf).record }),
+    ...(isBatch && { blocks: answer.transactionLeaves.map(leaf => showVerdict(decodeRecordVerdict(leaf))) }),
+    payments: (isBatch ? [] : answer.transactionLeaves).map(leaf => {
       const { signature, ...payment } = decodeTransactionVerdict(leaf)
       return { record: digest, ...payment, signature: toHex(signature) }
     }),
@@ -133,7 +150,73 @@ function showProvedBlock(chain: ChainStore, height: number): ShownBlock {
   }
 }
 
+/** A page of the feed, or of missed events, ends with the block that reaches either number. */
+const pageMost = { blocks: 100, leaves: 4_096 } as const
+
+/** The leaves of a record's payments, or those of a batch's token blocks. */
+interface LeavesBelow {
+  readonly record: Digest
+  readonly isBatch: boolean
+  readonly leaves: readonly Uint8Array[]
+}
+
+/** Returns the leaves below a final record, and those below the token blocks of a batch. Throws `pruned`. */
+function leavesBelow(chain: ChainStore, record: Digest): LeavesBelow[] {
+  const answer = chain.answer(record)!
+  const { kind, transactions } = decodeRecordVerdict(answer.leaf)
+  const leaves = answer.transactions.all()
+  if (leaves.length < transactions) throw chain.prunedError(record)
+  const own = { record, isBatch: kind === 'tokenBatch', leaves }
+  return [own, ...batchedIn(answer).flatMap(block => leavesBelow(chain, block))]
+}
+
+/** Shows a page of final blocks from a height on. It ends before a block with a pruned record, or throws `pruned` if that is the first. */
+function showPage<T>(chain: ChainStore, from: number, show: (stored: StoredBlock, below: LeavesBelow[]) => T): T[] {
+  const last = Math.min(chain.tipHeight()!, from + pageMost.blocks - 1)
+  const page: T[] = []
+  for (let height = from, leaves = 0; height <= last && leaves < pageMost.leaves; height++) {
+    const stored = chain.mustHave(height)
+    const { records } = stored.block
+    if (height > from && records.some(record => chain.isPruned(record))) break
+    const below = records.flatMap(record => leavesBelow(chain, record))
+    leaves = below.reduce((sum, one) => sum + 1 + one.leaves.length, leaves)
+    page.push(show(stored, below))
+  }
+  return page
+}
+
+/** Throws `pruned`. */
+function showFeed(chain: ChainStore, from: number, epoch: number): FeedPage {
+  const show = (stored: StoredBlock, below: LeavesBelow[]): FeedBlock => ({
+    ...showProvedBlock(chain, stored.block.header.height),
+    leavesBelow: Object.fromEntries(below.map(({ record, leaves }) => [record, leaves.map(toHex)])),
+  })
+  const height = chain.tipHeight()!
+  return {
+    height,
+    charters: chain.charters().slice(epoch).map(toHex),
+    blocks: height ? showPage(chain, from, show) : [],
+  }
+}
+
+/** Throws `unknown_cursor`, `pruned`. */
+function showEventsAfter(chain: ChainStore, cursor: string): NodeEvent[] {
+  const height = Number.parseInt(cursor, 10)
+  const digest = chain.block(height)?.block.digest
+  if (digest === undefined || cursorOf({ type: 'block', height, digest }) !== cursor)
+    throw new MupibError('unknown_cursor', `this validator does not have the block of your event ${cursor}`, {
+      hint: 'it is behind, or of another network: try again later, or ask another validator',
+    })
+  return showPage(chain, height + 1, (tip, below) => {
+    const verdicts = { '11': 0, '01': 0, '10': 0, '00': 0 }
+    for (const leaf of below.flatMap(({ isBatch, leaves }) => (isBatch ? [] : leaves)))
+      for (const { verdict } of decodeTransactionVerdict(leaf).tokens) verdicts[verdict]++
+    return finalBlockEvent({ tip, records: tip.block.records, verdicts }).event
+  })
+}
+
 export interface ReaderSources {
+  readonly replica: ArrivalSources
   readonly executor: Executor
   readonly chain: ChainStore
   readonly epochs: Epochs
@@ -166,9 +249,12 @@ export function createReader(sources: ReaderSources): NodeReader {
         return blocks
       }),
     block: height => careful(() => showProvedBlock(chain, height)),
+    feed: (from, epoch) => careful(() => showFeed(chain, from, epoch)),
+    eventsAfter: cursor => careful(() => showEventsAfter(chain, cursor)),
     height: digest => careful(() => showHeight(chain, digest)),
     token: serial => careful(() => showToken(executor, chain, serial)),
     record: digest => careful(() => showRecord(executor, chain, digest)),
+    arrival: name => careful(() => showArrival(sources.replica, chain, name)),
     charters: () => sources.epochs.charters.map(toHex),
     evidence: () => careful(() => listEvidence(database)),
     subscribe,

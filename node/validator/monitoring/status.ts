@@ -44,6 +44,8 @@ export interface StatusSources {
   writingMs(): number
   /** Peers with a live link. */
   linked(): readonly number[]
+  /** Whether a peer's messages come only through others. */
+  isDistant(peer: number): boolean
   /** Number of open client sessions. */
   sessions(): number
   limited(): readonly LimitedClient[]
@@ -82,12 +84,12 @@ export class Status {
     return this.#state().state
   }
 
-  /** Returns the number of the epoch's other validators with a live link. */
-  linkedValidators(): number {
-    const { roster } = this.#sources
+  /** Returns the number of the epoch's other validators that have a live link, or whose messages come through others. */
+  connectedValidators(): number {
+    const { roster, isDistant } = this.#sources
     const linked = this.#sources.linked()
-    return roster.epoch.validators.filter((_, index) => roster.peersAt(index).some(peer => linked.includes(peer)))
-      .length
+    const isConnected = (peer: number): boolean => linked.includes(peer) || (linked.length > 0 && isDistant(peer))
+    return roster.epoch.validators.filter((_, index) => roster.peersAt(index).some(isConnected)).length
   }
 
   /** Returns the leaders whose turns this validator skips. */
@@ -131,7 +133,7 @@ export class Status {
     const core = this.#sources.core()
     const { signing } = core
     const { length } = roster.epoch.validators
-    const up = this.linkedValidators() + 1
+    const up = this.connectedValidators() + 1
     const quorum = quorumOf(length)
     if (signing === 'suspended')
       return {
@@ -143,7 +145,7 @@ export class Status {
     if (up < quorum)
       return {
         state: 'stalled',
-        reason: `${up} of ${length} validators are up; ${quorum} are needed`,
+        reason: `it hears ${up} of ${length} validators, itself included; ${quorum} are needed`,
       }
     if (signing === 'asking')
       return { state: 'following', reason: 'asks the other validators what this key has signed' }
@@ -215,7 +217,11 @@ export class Status {
       equivocations: this.#equivocations,
       peers: [...epoch.validators, ...epoch.standbys]
         .filter(({ name }) => name !== roster.name)
-        .map(({ name }) => ({ name, connected: linked.has(name) })),
+        .map(({ name, peerId }) => ({
+          name,
+          connected: linked.has(name),
+          ...(this.#sources.isDistant(roster.numberOf(peerId)) && { distant: true }),
+        })),
     }
   }
 }

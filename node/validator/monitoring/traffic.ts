@@ -3,8 +3,17 @@
 import { channel } from 'node:diagnostics_channel'
 import type { Message } from '../../../consensus/types.ts'
 
-/** Besides the messages of consensus: digests of pending records, records by gossip, and both halves of a fetch. */
-export const messageKinds = ['proposal', 'vote', 'certificate', 'announcement', 'gossip', 'request', 'answer'] as const
+/** Besides the messages of consensus: digests of pending records, notices for distant validators, records by gossip, and both halves of a fetch. */
+export const messageKinds = [
+  'proposal',
+  'vote',
+  'certificate',
+  'announcement',
+  'notice',
+  'gossip',
+  'request',
+  'answer',
+] as const
 export type MessageKind = (typeof messageKinds)[number]
 
 /** One message, at the moment when its sender queues it. */

@@ -2,7 +2,7 @@ import { once } from 'node:events'
 import { createServer } from 'node:http'
 import { type AddressInfo, connect } from 'node:net'
 import { expect, it, onTestFinished } from 'vitest'
-import { boundConnections } from '../../common/http/http-server.ts'
+import { boundConnections } from '../../platform/http/http-server.ts'
 import { until } from '../../testing/waiting.ts'
 
 async function refusing(): Promise<number> {

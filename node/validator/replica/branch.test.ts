@@ -6,13 +6,13 @@ import { arrivalBuffersMax } from './branch.ts'
 
 afterEach(() => void vi.restoreAllMocks())
 
-it('drops its rehearsal of arrivals now and then, also while no block becomes final', async () => {
+it('drops its pre-execution of arrivals now and then, also while no block becomes final', async () => {
   const ledger = await TestLedger.open(await testGenesis())
   const { final } = ledger.executor
-  const rehearsal = vi.spyOn(final, 'rehearsal')
+  const preExecution = vi.spyOn(final, 'preExecution')
   const signed = ledger.publication(1)
   for (let count = 0; count <= 2 * arrivalBuffersMax; count++) final.costOfArrival(signed, Date.now())
-  expect(rehearsal).toHaveBeenCalledTimes(3)
+  expect(preExecution).toHaveBeenCalledTimes(3)
 })
 
 it('takes no record for new that was accepted or refused', async () => {

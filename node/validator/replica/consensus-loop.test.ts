@@ -32,7 +32,8 @@ function loopOver(answers: (input: Input) => readonly Effect[], change: Partial<
   const ports: LoopPorts = {
     now: () => 0,
     step: answers,
-    journal: entries => entries.map(({ type }) => ({ type: 'put', key: Buffer.from(type), value: new Uint8Array() })),
+    walOperations: entries =>
+      entries.map(({ type }) => ({ type: 'put', key: Buffer.from(type), value: new Uint8Array() })),
     write: async operations => {
       note(`write ${operations.length}`)
       await new Promise(setImmediate)

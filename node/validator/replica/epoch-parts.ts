@@ -15,18 +15,22 @@ import { epochOfView } from '../../../proto/views.ts'
 import type { FetchRequest, FetchResponse } from '../../../proto/wire/validator-messages.ts'
 import type { Home } from '../home.ts'
 import type { Admission } from '../mempool/admission.ts'
-import type { FairQueue } from '../mempool/fair-queue.ts'
+import type { TimeSlicer } from '../mempool/time-slicer.ts'
 import type { Roster } from '../roster.ts'
 import { BlockSync, type BlockSyncPorts } from '../sync/block-sync.ts'
 import { Fetcher, type FetcherPorts } from '../sync/fetcher.ts'
 import { MissingData } from '../sync/missing-data.ts'
 import { serve } from '../sync/server.ts'
 import type { ConsensusLoop } from './consensus-loop.ts'
+import { DistantReports } from './distant-reports.ts'
 import type { Executor } from './executor.ts'
 import type { InjectedMachine, InjectedMachineFor } from './fault-injection.ts'
+import type { Relay } from './relay.ts'
 import { SignatureVerifier } from './signatures.ts'
 
-/** How long the only validator waits for the other nodes (rule 11f). A standby that is down must not halt the ledger. */
+/**
+ * How long the only validator waits for the other nodes (rule 11f). An observer that is down must not halt the ledger.
+ */
 const askPeersMs = 5_000
 
 /** The parts of a replica that outlast an epoch. */
@@ -38,9 +42,11 @@ export interface EpochPartsPorts
   readonly roster: Roster
   readonly executor: Executor
   readonly admission: Admission
-  readonly inbox: FairQueue
+  readonly inbox: TimeSlicer
   readonly loop: ConsensusLoop
+  readonly relay: Relay
   readonly injectedFor: InjectedMachineFor | undefined
+  notify(bytes: Uint8Array, to?: number): void
 }
 
 export class EpochParts {
@@ -49,6 +55,7 @@ export class EpochParts {
   readonly injected: InjectedMachine
   readonly fetcher: Fetcher
   readonly missing: MissingData
+  readonly reports: DistantReports
   readonly blockSync: BlockSync
   readonly #ports: EpochPartsPorts
   readonly #signatures: SignatureVerifier
@@ -69,11 +76,21 @@ export class EpochParts {
     const shared = { ...ports, signatures: this.#signatures, fetcher: this.fetcher }
     const pushFrom = (origin: number, input: Input): void => this.#pushFrom(origin, input)
     this.missing = new MissingData({ ...shared, core: this.core, machine: this.injected.machine, pushFrom })
+    this.reports = new DistantReports({
+      roster,
+      core: this.core,
+      machine: this.injected.machine,
+      subscribersOf: (signer, origin) => ports.relay.subscribersOf(signer, origin),
+      notify: ports.notify,
+      reported: (origin, from, held) => this.missing.takeHeldVotes(origin, from, held),
+    })
     this.blockSync = new BlockSync({
       ...shared,
       network: home.network,
       epoch: this.epoch.number,
       exclusive: task => loop.runExclusive(task),
+      fetched: (record, peer) =>
+        ports.admission.arrivals.note(record, { way: 'fetch', peerId: roster.peerIdOf(peer) }, Date.now()),
     })
   }
 
@@ -129,9 +146,13 @@ export class EpochParts {
       this.#pushFrom(origin, { type: 'otherEpoch', peer: this.#ports.roster.toCore(origin), epoch })
       return
     }
-    if (!this.injected.machine.isWanted(message, Date.now())) return
-    if (!this.#isSigned(message))
-      throw new MupibError('bad_signature', `a ${message.type} whose signature does not hold`)
+    const verify = (): void => {
+      if (!this.#isSigned(message))
+        throw new MupibError('bad_signature', `a ${message.type} whose signature does not hold`)
+    }
+    const isWanted = this.injected.machine.isWanted(message, Date.now())
+    if (!(message.type === 'certificate' ? isWanted : this.#ports.relay.pass(origin, message, isWanted, verify))) return
+    verify()
     this.#pushFrom(origin, message.type === 'proposal' ? { ...message, arrivedAt: Date.now() } : message)
   }
 

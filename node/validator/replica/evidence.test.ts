@@ -5,7 +5,7 @@ import { createBlock, signProposal } from '../../../proto/chain.ts'
 import type { Epoch } from '../../../proto/charter/approval.ts'
 import { sha256Hex, zeroDigest } from '../../../proto/crypto/hash.ts'
 import { keyOf } from '../../../proto/testing/fixtures.ts'
-import { createMemoryDatabase } from '../../common/storage/memory-database.ts'
+import { createMemoryDatabase } from '../../platform/storage/memory-database.ts'
 import { EvidenceKeeper, listEvidence } from './evidence.ts'
 
 const { publicKey } = keyOf('v1')

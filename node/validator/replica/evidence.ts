@@ -1,14 +1,14 @@
 // Proofs of equivocation, kept for good: two votes or proposals by a validator, or two records by a client under one
 // number.
 
-import type { Evidence } from '../../../consensus/types.ts'
+import type { Equivocation } from '../../../consensus/types.ts'
 import { toHex } from '../../../proto/bytes.ts'
 import { encodeProposal, encodeVote } from '../../../proto/chain.ts'
 import type { Epoch } from '../../../proto/charter/approval.ts'
 import { sha256Hex } from '../../../proto/crypto/hash.ts'
-import type { Database, WriteOp } from '../../common/storage/database.ts'
-import { evidenceKey, prefixes, rangeOf } from '../../common/storage/keys.ts'
 import type { NumberReuse } from '../../ledger/admission.ts'
+import type { Database, WriteOp } from '../../platform/storage/database.ts'
+import { evidenceKey, prefixes, rangeOf } from '../../platform/storage/keys.ts'
 
 type Put = Extract<WriteOp, { type: 'put' }>
 
@@ -41,7 +41,7 @@ export class EvidenceKeeper {
     return true
   }
 
-  equivocation(evidence: Evidence, epoch: Epoch): WriteOp[] {
+  equivocation(evidence: Equivocation, epoch: Epoch): WriteOp[] {
     return this.#bounded(epoch.validators[evidence.validator]!.name, keepEquivocation(evidence, epoch))
   }
 
@@ -55,7 +55,7 @@ export class EvidenceKeeper {
 }
 
 /** Stores proof that a validator equivocated: both signed messages in their canonical encodings. */
-function keepEquivocation(evidence: Evidence, epoch: Epoch): Put {
+function keepEquivocation(evidence: Equivocation, epoch: Epoch): Put {
   const [first, second] =
     evidence.type === 'votes'
       ? [encodeVote(evidence.first), encodeVote(evidence.second)]

@@ -6,7 +6,7 @@ import { type Genesis, genesisHash } from '../../../proto/genesis.ts'
 import { limits } from '../../../proto/limits.ts'
 import { type ChannelClose, type SignedRecord, signRecord, unnumbered } from '../../../proto/records.ts'
 import { keyOf, testGenesis } from '../../../proto/testing/fixtures.ts'
-import { Rehearsal } from '../../ledger/rehearsal.ts'
+import { PreExecution } from '../../ledger/pre-execution.ts'
 import { TestLedger } from '../../testing/ledger.ts'
 
 let genesis: Genesis
@@ -124,25 +124,29 @@ it("a leader's proposal is valid, however a client numbers and links its records
 it('a record that needs new checks in every proposal gets in once its client has earned them', async () => {
   const ledger = await TestLedger.open(genesis)
   const all = await submit(ledger, ledger.publication(1))
-  const cost = vi.spyOn(Rehearsal.prototype, 'costOf').mockReturnValue({ checks: 100, open: Array(100).fill(() => {}) })
+  const cost = vi
+    .spyOn(PreExecution.prototype, 'costOf')
+    .mockReturnValue({ checks: 100, open: Array(100).fill(() => {}) })
   const after = (ms: number) => ledger.proposer.build(ledger.executor.tip.block.digest, genesis.time + ms)
   const proposals = [0, 399, 400, 401, 800].map(after)
   cost.mockRestore()
   expect(proposals).toEqual([[], [], all, [], all])
 })
 
-it('a client cannot pay for the checks of a record that no voter has rehearsed', async () => {
+it('a client cannot pay for the checks of a record that no voter has pre-executed', async () => {
   const ledger = await TestLedger.open(genesis)
   const all = await submit(ledger, ledger.publication(1))
-  const cost = vi.spyOn(Rehearsal.prototype, 'costOf').mockReturnValue({ checks: 100, open: Array(100).fill(() => {}) })
+  const cost = vi
+    .spyOn(PreExecution.prototype, 'costOf')
+    .mockReturnValue({ checks: 100, open: Array(100).fill(() => {}) })
   const after = (ms: number) => ledger.proposer.build(ledger.executor.tip.block.digest, genesis.time + ms)
   const unearned = after(0)
   ledger.deferred.add(all[0])
   const deferred = after(400)
   ledger.deferred.clear()
-  const rehearsed = after(400)
+  const preExecuted = after(400)
   cost.mockRestore()
-  expect([unearned, deferred, rehearsed]).toEqual([[], [], all])
+  expect([unearned, deferred, preExecuted]).toEqual([[], [], all])
 })
 
 it('a record that costs more checks than was expected keeps no claim out of a proposal', async () => {
@@ -152,7 +156,7 @@ it('a record that costs more checks than was expected keeps no claim out of a pr
   ledger.mempool.add(claimed, 'claims')
   ledger.mempool.markReady(claimed.digest)
   const cost = vi
-    .spyOn(Rehearsal.prototype, 'costOf')
+    .spyOn(PreExecution.prototype, 'costOf')
     .mockImplementation(signed => ({ checks: signed === claimed ? 1 : limits.proposalChecks, open: [] }))
   const proposed = proposal(ledger)
   cost.mockRestore()
@@ -163,7 +167,7 @@ it('a record that is left out for its cost takes its successors with it', async 
   const ledger = await TestLedger.open(genesis)
   const [cheap, dear] = await submit(ledger, ledger.publication(1), ledger.publication(1), ledger.publication(1))
   const cost = vi
-    .spyOn(Rehearsal.prototype, 'costOf')
+    .spyOn(PreExecution.prototype, 'costOf')
     .mockImplementation(({ digest }) => ({ checks: digest === dear ? limits.proposalChecks + 1 : 0, open: [] }))
   const proposed = proposal(ledger)
   cost.mockRestore()

@@ -6,14 +6,14 @@ import { bytesOfHex } from '../../../proto/bytes.ts'
 import { genesisToJson } from '../../../proto/genesis.ts'
 import { limits } from '../../../proto/limits.ts'
 import type { SignedRecord } from '../../../proto/records.ts'
-import { answerKey } from '../../common/storage/keys.ts'
-import { openLevelDatabase } from '../../common/storage/level-database.ts'
+import { answerKey } from '../../platform/storage/keys.ts'
+import { openLevelDatabase } from '../../platform/storage/level-database.ts'
 import { TestNetwork } from '../../testing/network.ts'
 import { RawClient } from '../../testing/peers.ts'
 import { Hand } from '../../testing/records.ts'
 import { until } from '../../testing/waiting.ts'
 import { startValidator } from '../validator.ts'
-import { allowRejoin, isSuspended, mayRejoin } from './journal.ts'
+import { allowRejoin, isSuspended, mayRejoin } from './write-ahead-log.ts'
 
 const nets: TestNetwork[] = []
 

@@ -12,7 +12,7 @@ import {
   voteOf,
 } from '../../../proto/chain.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
-import { createLru } from '../../common/runtime/lru.ts'
+import { createLru } from '../../platform/runtime/lru.ts'
 
 const signaturesRemembered = 16_384
 

@@ -1,5 +1,5 @@
 // Fills a new store in batches of bounded size. One batch is written while the caller collects the next.
-import type { Database, WriteOp } from '../../common/storage/database.ts'
+import type { Database, WriteOp } from '../../platform/storage/database.ts'
 
 const batchBytes = 4 * 1024 * 1024
 /** What the objects around a small row take in memory. */

@@ -10,9 +10,9 @@ import { Reader, Writer } from '../../../proto/bytes.ts'
 import { type Digest, sha256Hex } from '../../../proto/crypto/hash.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { parseStrictJson } from '../../../proto/json.ts'
-import { readBytes, readText, removeIfEmpty, statOf, writeAtomic } from '../../common/runtime/files.ts'
-import { makeFolder } from '../../common/runtime/folders.ts'
-import type { Row } from './rows.ts'
+import { readBytes, readText, removeIfEmpty, statOf, writeAtomic } from '../../platform/runtime/files.ts'
+import { makeFolder } from '../../platform/runtime/folders.ts'
+import type { RawRow } from './rows.ts'
 
 const format = 'mupib-snapshot/1'
 const listName = 'snapshot.json'
@@ -39,7 +39,7 @@ export interface SnapshotLabel {
 export async function writeSnapshot(
   folder: string,
   label: SnapshotLabel,
-  rows: AsyncIterable<Row>,
+  rows: AsyncIterable<RawRow>,
 ): Promise<{ chunks: number; bytes: number }> {
   const found = statOf(folder)
   if (found && (!found.isDirectory() || readdirSync(folder).length > 0))
@@ -62,7 +62,7 @@ export async function writeSnapshot(
   return { chunks: chunks.length, bytes }
 }
 
-async function* chunksOf(rows: AsyncIterable<Row>): AsyncGenerator<Uint8Array> {
+async function* chunksOf(rows: AsyncIterable<RawRow>): AsyncGenerator<Uint8Array> {
   let writer: Writer | undefined
   let bytes = 0
   for await (const [key, value] of rows) {
@@ -113,7 +113,7 @@ export class SnapshotFolder {
   }
 
   /** Yields the rows, with one chunk in memory at a time. Throws `bad_snapshot`, or what decoding throws. */
-  async *rows(): AsyncGenerator<Row> {
+  async *rows(): AsyncGenerator<RawRow> {
     for (const [index, digest] of this.#chunks.entries()) {
       this.#index = index
       const { file } = this

@@ -1,10 +1,10 @@
-// What `node snapshot`, `node restore` and `node prune` do with the store of a stopped validator or standby. Pruning is
+// What `node snapshot`, `node restore` and `node prune` do with the store of a stopped validator or observer. Pruning is
 // a snapshot and its restore in one, so it checks everything that it keeps, and empties the value log.
 //
 // Deleting rows in place would free nothing in the value log, and little in LevelDB until much later. So pruning, like
 // a restore, builds a new store inside the old one's folder, and copies the node's votes, pending records and evidence
-// into it (node/common/storage/replacement.ts). The disk needs room for all that stays.
-import { bytesOfHex } from '../../../proto/bytes.ts'
+// into it (node/platform/storage/replacement.ts). The disk needs room for all that stays.
+import { bytesEqual, bytesOfHex } from '../../../proto/bytes.ts'
 import { ruleVersions } from '../../../proto/charter/charter.ts'
 import { Epochs } from '../../../proto/charter/epochs.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
@@ -12,20 +12,23 @@ import { MupibError } from '../../../proto/errors.ts'
 import { type Genesis, genesisHash } from '../../../proto/genesis.ts'
 import { isoTime } from '../../../proto/time.ts'
 import { epochOfView } from '../../../proto/views.ts'
-import { codeOf, isSendersFault } from '../../common/runtime/faults.ts'
-import { folderBytes, statOf } from '../../common/runtime/files.ts'
-import { readGenesis } from '../../common/runtime/network-files.ts'
-import type { Database } from '../../common/storage/database.ts'
-import { ofStore } from '../../common/storage/errors.ts'
-import { openLevelDatabase } from '../../common/storage/level-database.ts'
-import { finishReplacement, replaceStore } from '../../common/storage/replacement.ts'
 import { rulesIn } from '../../ledger/charters.ts'
 import { type Horizon, horizonAt, laterHorizon, prunedUntil } from '../../ledger/pruning.ts'
+import { codeOf, isSendersFault } from '../../platform/runtime/faults.ts'
+import { folderBytes, statOf } from '../../platform/runtime/files.ts'
+import { readGenesis } from '../../platform/runtime/network-files.ts'
+import type { Database } from '../../platform/storage/database.ts'
+import { ofStore } from '../../platform/storage/errors.ts'
+import { formatKey, genesisKey, valueLogKey } from '../../platform/storage/format.ts'
+import { prefixes, rangeOf } from '../../platform/storage/keys.ts'
+import { openLevelDatabase } from '../../platform/storage/level-database.ts'
+import { finishReplacement, replaceStore } from '../../platform/storage/replacement.ts'
 import { readValidatorConfig } from '../config.ts'
-import { storedState } from '../replica/chain-rows.ts'
-import { ChainStore } from '../replica/chain-store.ts'
+import { horizonKey, storedState, tipKey } from '../replica/chain-rows.ts'
+import { ChainStore, heldRecordOperations } from '../replica/chain-store.ts'
+import { Batches } from './batches.ts'
+import { damaged } from './chain-checks.ts'
 import { copyHint, SnapshotFolder, writeSnapshot } from './folder.ts'
-import { copyOwnRows } from './own-rows.ts'
 import { Restorer, type SnapshotHead } from './restorer.ts'
 import { snapshotRows } from './rows.ts'
 
@@ -219,4 +222,40 @@ function checkContinues(next: ChainStore, old: ChainStore): void {
     throw new MupibError('conflict', `the snapshot has another block ${height} than the store`, {
       hint: 'nothing was changed; one of the two is forged or the chain has split, so keep both as evidence',
     })
+}
+
+/** The new store has its own rows of these kinds. All other kinds are copied, also those that are added later. */
+const rebuilt: readonly (keyof typeof prefixes)[] = [
+  'batchMarker',
+  'stateRow',
+  'statePage',
+  'stateNote',
+  'block',
+  'heightByDigest',
+  'history',
+  'charter',
+  'record',
+  'pendingRecord',
+  'answer',
+]
+const rebuiltKeys = [formatKey, genesisKey, valueLogKey, tipKey, horizonKey]
+
+/**
+ * Copies what no snapshot holds from a validator's old store into its new one: its votes, its pending records and its
+ * evidence. With its votes, the validator can go on without a rejoin.
+ */
+async function copyOwnRows(old: Database, next: Database): Promise<void> {
+  const batches = new Batches(next)
+  for (const [name, prefix] of Object.entries(prefixes)) {
+    if (rebuilt.some(other => other === name)) continue
+    for await (const [key, value] of old.iterate(rangeOf(prefix)))
+      if (!rebuiltKeys.some(other => bytesEqual(other, key))) await batches.add({ type: 'put', key, value })
+  }
+  const [before, after] = [new ChainStore(old), new ChainStore(next)]
+  for (const { digest, isProposedOnly } of await before.pendingRecords()) {
+    if (after.isDecided(digest)) continue
+    const bytes = before.recordBytes(digest) ?? damaged('a record that waits', `the bytes of ${digest} are missing`)
+    await batches.add(...heldRecordOperations(digest, bytes, isProposedOnly))
+  }
+  await batches.flush()
 }

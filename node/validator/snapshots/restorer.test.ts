@@ -9,13 +9,13 @@ import type { Genesis } from '../../../proto/genesis.ts'
 import { historyPath } from '../../../proto/history.ts'
 import { keyOf, testGenesis } from '../../../proto/testing/fixtures.ts'
 import { OfflineLedger } from '../../../testnet/bench/load/offline-ledger.ts'
-import { answerKey, blockKey, prefixes, recordKey } from '../../common/storage/keys.ts'
-import { createMemoryDatabase } from '../../common/storage/memory-database.ts'
 import { type Horizon, horizonAt } from '../../ledger/pruning.ts'
 import { statePrefixes } from '../../ledger/rows.ts'
+import { answerKey, blockKey, prefixes, recordKey } from '../../platform/storage/keys.ts'
+import { createMemoryDatabase } from '../../platform/storage/memory-database.ts'
 import { decodeAnswer, encodeAnswer, encodeHorizon, encodeStored, horizonKey } from '../replica/chain-rows.ts'
 import { Restorer } from './restorer.ts'
-import { type Row, snapshotRows } from './rows.ts'
+import { type RawRow, snapshotRows } from './rows.ts'
 import { decideHistory, Signers, validatorKeys } from './testing/history.ts'
 
 let genesis: Genesis
@@ -23,15 +23,15 @@ let ledger: OfflineLedger
 let history: Awaited<ReturnType<typeof decideHistory>>
 let horizon: Horizon
 /** A pruned snapshot of epoch 1, and a whole one from before its charter, under rules 1. */
-let rows: Row[]
-let unchartered: Row[]
+let rows: RawRow[]
+let unchartered: RawRow[]
 
 beforeAll(async () => {
   genesis = await testGenesis()
   const database = createMemoryDatabase()
   ledger = await OfflineLedger.open(database, genesis, validatorKeys)
-  const snapshot = async (until?: Horizon): Promise<Row[]> => {
-    const all: Row[] = []
+  const snapshot = async (until?: Horizon): Promise<RawRow[]> => {
+    const all: RawRow[] = []
     for await (const row of snapshotRows(database, ledger.executor.tip, until, () => {})) all.push(row)
     return all
   }
@@ -46,8 +46,8 @@ beforeAll(async () => {
 })
 
 /** Returns why the rows are refused; undefined if they make a store. */
-async function refusalOf(given: readonly Row[]): Promise<string | undefined> {
-  async function* arriving(): AsyncGenerator<Row> {
+async function refusalOf(given: readonly RawRow[]): Promise<string | undefined> {
+  async function* arriving(): AsyncGenerator<RawRow> {
     yield* given
   }
   const restorer = new Restorer(arriving(), createMemoryDatabase())
@@ -61,7 +61,7 @@ async function refusalOf(given: readonly Row[]): Promise<string | undefined> {
 }
 
 const indexOf = (key: Uint8Array): number => rows.findIndex(row => Buffer.compare(row[0], key) === 0)
-const isState = ([key]: Row, kind: number): boolean => key[0] === prefixes.stateRow && key[1] === kind
+const isState = ([key]: RawRow, kind: number): boolean => key[0] === prefixes.stateRow && key[1] === kind
 
 test('the unchanged rows make a store', async () => {
   expect(await refusalOf(rows)).toBeUndefined()
@@ -91,7 +91,7 @@ test('a snapshot with a changed byte in any one row is refused', async () => {
 })
 
 test('rows that the ledger never held are refused, such as votes', async () => {
-  const vote: Row = [Uint8Array.of(prefixes.journal, 1), Uint8Array.of(1)]
+  const vote: RawRow = [Uint8Array.of(prefixes.wal, 1), Uint8Array.of(1)]
   expect(await refusalOf([...rows, vote])).toMatch('more rows follow genesis')
   const state = rows.findIndex(([key]) => key[0] === prefixes.stateRow)
   expect(await refusalOf(rows.toSpliced(state, 0, [Uint8Array.of(prefixes.stateRow, 99), vote[1]]))).toMatch(
@@ -110,7 +110,7 @@ test('I16: a record that is live or recent may not pass as pruned', async () => 
 
 test('I16: a horizon excuses nothing that the ledger may still read', async () => {
   const future = encodeHorizon({ ...horizon, runningTime: horizon.runningTime + 7_200_000 })
-  const withoutTokens = (row: Row): boolean =>
+  const withoutTokens = (row: RawRow): boolean =>
     ![statePrefixes.decision, statePrefixes.hashes, statePrefixes.uses].some(kind => isState(row, kind))
   const beyond = rows.with(indexOf(horizonKey), [horizonKey, future]).filter(withoutTokens)
   expect(await refusalOf(beyond)).toMatch('beyond its newest block')
@@ -142,12 +142,12 @@ test('a true proof is refused if it leaves the validator no step for the blocks 
     }))
     return { steps, certificate: { ...ballot, signatures } }
   }
-  const withTip = (count: number): Row[] => {
+  const withTip = (count: number): RawRow[] => {
     const { height } = tip.block.header
     const key = blockKey(height)
     return rows.with(indexOf(key), [key, encodeStored({ ...tip, finality: proof(height, count) })])
   }
-  const withCharter = (count: number): Row[] => {
+  const withCharter = (count: number): RawRow[] => {
     const [key, charter] = rows[0]!
     const ending = (finality: Finality): Uint8Array => new Writer(1024).bytes(encodeFinality(finality)).finish()
     const unproved = charter.subarray(0, -ending(seal.finality).length)

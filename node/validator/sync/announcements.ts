@@ -1,8 +1,8 @@
 // Makes sure that records reach every validator. They arrive from their client or by gossip; whatever stays undecided
 // is announced, and whoever lacks it fetches it.
 //
-// Clients send each record to every validator, so the common case needs no gossip. A validator announces only records that
-// stay undecided for longer than others did.
+// Most records reach everybody in one of these two ways. So a validator announces only records that stay undecided for
+// longer than others did.
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import { limits } from '../../../proto/limits.ts'
 import type { SignedRecord } from '../../../proto/records.ts'
@@ -49,7 +49,10 @@ export class Announcements {
 
   /** Gossips a record to all other validators. Those that miss it hear of it in an announcement. */
   gossip({ record, bytes }: SignedRecord): void {
-    this.#ports.publish(record.kind === 'tokenBlock' ? topics.blocks : topics.publications, bytes)
+    this.#ports.publish(
+      record.kind === 'tokenBlock' || record.kind === 'tokenBatch' ? topics.blocks : topics.publications,
+      bytes,
+    )
   }
 
   /** Call this if something is pending. Announces it unless it soon becomes final. */

@@ -54,6 +54,7 @@ async function catchUp(
       write: operations => home.database.write(operations, { sync: true }),
       committing: () => [],
       committed: () => {},
+      fetched: () => {},
       exclusive: task => void (isStopped || task().then(rejectSplit, reject)),
       blame: peer => blamed.push(peer),
       progress: height => {

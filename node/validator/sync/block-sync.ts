@@ -15,12 +15,12 @@ import { limits } from '../../../proto/limits.ts'
 import { decodeRecord, type SignedRecord, verifyRecord } from '../../../proto/records.ts'
 import { epochOfView } from '../../../proto/views.ts'
 import type { FetchResponse } from '../../../proto/wire/validator-messages.ts'
-import { createSignatureCheck } from '../../common/runtime/checked-signatures.ts'
-import { codeOf, isSendersFault } from '../../common/runtime/faults.ts'
-import type { WriteOp } from '../../common/storage/database.ts'
-import { recordKey } from '../../common/storage/keys.ts'
 import { epochIn } from '../../ledger/charters.ts'
 import { checkForm } from '../../ledger/form.ts'
+import { createSignatureCheck } from '../../platform/runtime/checked-signatures.ts'
+import { codeOf, isSendersFault } from '../../platform/runtime/faults.ts'
+import type { WriteOp } from '../../platform/storage/database.ts'
+import { recordKey } from '../../platform/storage/keys.ts'
 import type { Commit, Executor } from '../replica/executor.ts'
 import type { SignatureVerifier } from '../replica/signatures.ts'
 import type { Fetcher } from './fetcher.ts'
@@ -34,13 +34,15 @@ export interface BlockSyncPorts {
   readonly signatures: SignatureVerifier
   write(operations: WriteOp[]): Promise<void>
   /**
-   * What follows a commit: prunes the journal, empties the mempool, informs clients. Returns operations for the same
+   * What follows a commit: prunes the WAL, empties the mempool, informs clients. Returns operations for the same
    * batch.
    */
   committing(commit: Commit): WriteOp[]
   committed(commit: Commit): void
   /** Runs a task between two turns of the consensus loop and hands the loop its inputs. */
   exclusive(task: () => Promise<readonly Input[]>): void
+  /** A run has brought a record that was not held here. */
+  fetched(record: Digest, peer: number): void
   blame(peer: number, reason: string): void
   progress(height: number, target: number): void
 }
@@ -136,7 +138,7 @@ export class BlockSync {
       this.#ports.exclusive(async () => {
         let inputs: Input[] = []
         try {
-          inputs = await this.#apply(run)
+          inputs = await this.#apply(peer, run)
         } catch (error) {
           if (!isSendersFault(codeOf(error))) throw error
           this.#ports.blame(peer, `catch-up: ${(error as Error).message}`)
@@ -185,7 +187,7 @@ export class BlockSync {
     return { blocks, outcome, finality }
   }
 
-  async #apply({ blocks, outcome, finality }: Run): Promise<Input[]> {
+  async #apply(peer: number, { blocks, outcome, finality }: Run): Promise<Input[]> {
     const { executor } = this.#ports
     // The seal may have come since the request was sent.
     if (epochIn(executor.state).epoch !== this.#ports.epoch) return []
@@ -209,6 +211,7 @@ export class BlockSync {
       const verified = records.map(fetched => {
         const held = executor.held(fetched.digest)
         if (!held) this.#checkRecord(fetched, block)
+        if (!held) this.#ports.fetched(fetched.digest, peer)
         const signed = held ?? fetched
         // Records that the mempool holds may not be on disk yet, and a final block must not be stored
         // without its records.
@@ -223,7 +226,7 @@ export class BlockSync {
       await new Promise(resolve => setImmediate(resolve))
     }
     const commit = executor.commit(final, finality)
-    for (const { digest, isAbridged } of commit.records) if (isAbridged) unstored.delete(digest)
+    for (const { digest, isStored } of commit.records) if (isStored) unstored.delete(digest)
     const operations = [...unstored].map(
       ([digest, value]): WriteOp => ({ type: 'put', key: recordKey(digest), value, isLasting: true }),
     )

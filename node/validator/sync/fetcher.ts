@@ -2,7 +2,7 @@
 // node's key, runs of final blocks. Each fetch goes round the peers without depending on one, until it succeeds or is
 // no longer wanted.
 import type { FetchRequest, FetchResponse } from '../../../proto/wire/validator-messages.ts'
-import { codeOf, isSendersFault } from '../../common/runtime/faults.ts'
+import { codeOf, isSendersFault } from '../../platform/runtime/faults.ts'
 
 export interface FetcherPorts {
   /**

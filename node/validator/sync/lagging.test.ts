@@ -11,14 +11,13 @@ import type { SignedRecord } from '../../../proto/records.ts'
 import * as records from '../../../proto/records.ts'
 import { keyOf, testGenesis } from '../../../proto/testing/fixtures.ts'
 import { type ClientMessage, decodeClientFrame, encodeClientFrame } from '../../../proto/wire/client-messages.ts'
-import type { Session } from '../../common/p2p/sessions.ts'
 import * as form from '../../ledger/form.ts'
-import { PackedLeaves } from '../../ledger/packed-leaves.ts'
+import type { Session } from '../../platform/p2p/sessions.ts'
 import { TestLedger } from '../../testing/ledger.ts'
-import { answerTo, RecentAnswers } from '../client-api/answers.ts'
+import { answerTo } from '../client-api/answers.ts'
 import { Clients, type ClientsPorts } from '../client-api/clients.ts'
 import { Admission, type AdmissionPorts } from '../mempool/admission.ts'
-import { FairQueue } from '../mempool/fair-queue.ts'
+import { TimeSlicer } from '../mempool/time-slicer.ts'
 import { Roster } from '../roster.ts'
 import { Fetcher } from './fetcher.ts'
 import { MissingData, type MissingDataPorts } from './missing-data.ts'
@@ -34,10 +33,14 @@ async function laggingValidator(timeoutMs = 400) {
   const genesis = { ...usual, timing: { ...usual.timing, timeoutMs } }
   const [leader, ledger] = [await TestLedger.open(genesis), await TestLedger.open(genesis)]
   const { executor, mempool, home } = ledger
-  const [inbox, core, inputs, sent] = [new FairQueue(5), { view: 1 }, [] as Input[], [] as Uint8Array[]]
+  const [inbox, core, inputs, sent] = [new TimeSlicer(5), { view: 1 }, [] as Input[], [] as Uint8Array[]]
   const push = (...more: Input[]) => inputs.push(...more)
   const shared = { ...home, genesis, executor, mempool, inbox, core, push, failed: expect.unreachable }
-  const admission = new Admission({ ...shared, now: () => genesis.time, write: () => {} } as unknown as AdmissionPorts)
+  const admission = new Admission({
+    ...shared,
+    now: () => genesis.time,
+    writeLater: () => {},
+  } as unknown as AdmissionPorts)
   const request = vi.fn((_, asked) => leader.answer(asked))
   const fetcher = new Fetcher({ request, peers: () => [1], blame: () => {}, failed: expect.unreachable })
   const roster = new Roster(home.epochs, { key: keyOf('validator-0') })
@@ -102,7 +105,7 @@ it("checks a fetched record once, also when the client's copy follows", async ()
   expect([ledger.mempool.get(signed.digest)?.isProposedOnly, checks()]).toEqual([false, [1, 1]])
 })
 
-it('answers a copy that comes after the decision without checking it or reading the answer from the store', async () => {
+it('answers a copy that comes after the decision without checking it', async () => {
   const { ledger, clients, submit, sent } = await laggingValidator()
   const late = [ledger.publication(1), ledger.publication(1), ledger.publication(1)]
   await ledger.extend(late.slice(0, 2))
@@ -113,39 +116,12 @@ it('answers a copy that comes after the decision without checking it or reading 
   const stored = late.map(({ digest }) =>
     encodeClientFrame({ id: 1, type: 'answer', answer: answerTo(chain, digest)! }),
   )
-  const [read, checks] = [vi.spyOn(chain, 'answer'), countChecks()]
+  const checks = countChecks()
   for (const signed of late) await submit(signed)
-  expect([sent, read.mock.calls.length, checks()]).toEqual([stored, 0, [0, 0]])
+  expect([sent, checks()]).toEqual([stored, [0, 0]])
   const answers = sent.map(decodeClientFrame).flatMap(frame => (frame.type === 'answer' ? frame.answer : []))
   const proved = answers.map(answer => verifyAnswer(answer, network, validatorKeys(ledger.genesis)).digest)
   expect(proved).toEqual(late.map(({ digest }) => digest))
-})
-
-it('keeps recent answers up to a limit in bytes, and forgets the oldest', async () => {
-  const { ledger } = await laggingValidator()
-  await ledger.extend([ledger.publication(1)])
-  const [final] = (await ledger.finalize()).records
-  const answer = { ...final!.answer, transactions: new PackedLeaves(new Uint8Array(2.5 * 2 ** 20), 1) }
-  const [recent, digests] = [new RecentAnswers(ledger.home.chain), ['a', 'b', 'c', 'd']]
-  for (const digest of digests) recent.add([{ ...final!, digest, answer }])
-  expect(digests.filter(digest => recent.answerTo(digest))).toEqual(['c', 'd'])
-})
-
-it('keeps of a recent answer neither its block nor a buffer around its leaf', async () => {
-  const { ledger } = await laggingValidator()
-  await ledger.extend([ledger.publication(1)])
-  const [final] = (await ledger.finalize()).records
-  const { digest, answer } = final!
-  const leaf = Buffer.concat([answer.leaf], 2 ** 20).subarray(0, answer.leaf.length)
-  const recent = new RecentAnswers(ledger.home.chain)
-  recent.add([{ ...final!, answer: { ...answer, leaf } }])
-  expect(recent.leavesOf(digest)).toEqual({
-    leaf: new Uint8Array(leaf),
-    transactions: PackedLeaves.none,
-    height: 1,
-    place: 0,
-  })
-  expect(recent.leavesOf(digest)?.leaf.buffer).not.toBe(leaf.buffer)
 })
 
 it.each([

@@ -15,10 +15,10 @@ import { MupibError } from '../../../proto/errors.ts'
 import { certify, digestOfName, keyOf, testGenesis } from '../../../proto/testing/fixtures.ts'
 import { firstViewOf } from '../../../proto/views.ts'
 import type { FetchResponse } from '../../../proto/wire/validator-messages.ts'
-import { codeOf } from '../../common/runtime/faults.ts'
+import { codeOf } from '../../platform/runtime/faults.ts'
 import { workFor } from '../../testing/p2p.ts'
 import { until } from '../../testing/waiting.ts'
-import { FairQueue } from '../mempool/fair-queue.ts'
+import { TimeSlicer } from '../mempool/time-slicer.ts'
 import { SignatureVerifier } from '../replica/signatures.ts'
 import { Roster } from '../roster.ts'
 import { Fetcher } from './fetcher.ts'
@@ -47,7 +47,7 @@ it('gives the records that a validator announces a quarter of the time, also if 
     roster,
     executor: { lacks: () => true },
     admission: { take },
-    inbox: new FairQueue(5),
+    inbox: new TimeSlicer(5),
     fetcher,
   } as unknown as MissingDataPorts)
   await until(() => {

@@ -19,11 +19,12 @@ import type { Genesis } from '../../../proto/genesis.ts'
 import { limits } from '../../../proto/limits.ts'
 import { epochOfView, firstViewOf } from '../../../proto/views.ts'
 import type { HeldVotesBytes } from '../../../proto/wire/validator-messages.ts'
-import { networkLimits } from '../../common/p2p/limits.ts'
-import { TimeShares } from '../../common/p2p/time-shares.ts'
-import { codeOf, isOfTheMoment, isSendersFault } from '../../common/runtime/faults.ts'
+import { networkLimits } from '../../platform/p2p/limits.ts'
+import { PeerTimeLimiter } from '../../platform/p2p/time-shares.ts'
+import { codeOf, isOfTheMoment, isSendersFault } from '../../platform/runtime/faults.ts'
 import type { Admission, Taken } from '../mempool/admission.ts'
-import type { FairQueue } from '../mempool/fair-queue.ts'
+import type { RecordSender } from '../mempool/arrivals.ts'
+import type { TimeSlicer } from '../mempool/time-slicer.ts'
 import type { Executor } from '../replica/executor.ts'
 import type { SignatureVerifier } from '../replica/signatures.ts'
 import type { Roster } from '../roster.ts'
@@ -57,7 +58,7 @@ export interface MissingDataPorts {
   readonly executor: Executor
   readonly admission: Admission
   /** Where everybody's messages wait their turn. */
-  readonly inbox: FairQueue
+  readonly inbox: TimeSlicer
   readonly signatures: SignatureVerifier
   readonly fetcher: Fetcher
   /** Passes on an input from a validator. */
@@ -71,7 +72,7 @@ export interface MissingDataPorts {
 export class MissingData {
   readonly #ports: MissingDataPorts
   /** Time spent on announced records, on useless gossip, and on useless answers for blocks; each by validator. */
-  readonly #shares = new TimeShares()
+  readonly #shares = new PeerTimeLimiter()
   /** How long blocks have waited for clients' records in the newest view in which one did. */
   #waited = { view: -1, ms: 0 }
   /** For how many views the last wait in vain has suspended waiting, and the last of them. */
@@ -91,7 +92,7 @@ export class MissingData {
       if (this.#shares.waitMs(share) > 0) throw new MupibError('rate_limited', 'too much useless gossip')
       return this.#timed(
         share,
-        () => this.#ports.admission.take(bytes).state,
+        () => this.#ports.admission.take(bytes, { way: 'gossip', peerId }).state,
         state => state === 'held',
       )
     })
@@ -119,8 +120,8 @@ export class MissingData {
       async (peer, response): Promise<Attempt> => {
         // The announcer decides how often it is asked, so none of its records is free.
         if (response.type === 'records')
-          await this.#takeRecords(peer, name, response.records, bytes => {
-            admission.take(bytes)
+          await this.#takeRecords(peer, name, response.records, (bytes, sender) => {
+            admission.take(bytes, sender)
             return false
           })
         return 'done'
@@ -186,7 +187,9 @@ export class MissingData {
       async (peer, response): Promise<Attempt> => {
         const before = left().length
         if (response.type === 'records')
-          await this.#takeRecords(peer, `proposed/${peer}`, response.records, bytes => admission.takeProposed(bytes))
+          await this.#takeRecords(peer, `proposed/${peer}`, response.records, (bytes, sender) =>
+            admission.takeProposed(bytes, sender),
+          )
         const after = left().length
         return after === 0 ? 'done' : after < before ? 'progress' : 'next'
       },
@@ -201,13 +204,15 @@ export class MissingData {
     peer: number,
     share: string,
     records: readonly Uint8Array[],
-    take: (bytes: Uint8Array) => boolean,
+    take: (bytes: Uint8Array, sender: RecordSender) => boolean,
   ): Promise<void> {
     const peerId = this.#ports.roster.peerIdOf(peer)
     await Promise.all(
       records.map(async bytes => {
         try {
-          await this.#ports.inbox.run(peerId, () => this.#timed(share, () => take(bytes), Boolean))
+          await this.#ports.inbox.run(peerId, () =>
+            this.#timed(share, () => take(bytes, { way: 'fetch', peerId }), Boolean),
+          )
         } catch (error) {
           const code = codeOf(error)
           if (isSendersFault(code)) this.#ports.blame(peer, `a fetched record: ${code}`)
@@ -303,7 +308,7 @@ export class MissingData {
   }
 
   #askHeldVotesOf(index: number, peer: number): void {
-    const { core, pushFrom } = this.#ports
+    const { core } = this.#ports
     this.#ports.fetcher.pursue(
       `held-votes/${peer}`,
       peer,
@@ -311,28 +316,34 @@ export class MissingData {
       () => ({ type: 'heldVotes', validator: core.config.self, epoch: core.epoch }),
       (_peer, response): Attempt => {
         if (response.type !== 'heldVotes') return 'next'
-        const held = response.held && this.#verifiedHeldVotes(response.held)
-        if (response.held && !held) this.#ports.blame(peer, 'held votes that are not of this key')
-        else pushFrom(peer, { type: 'heldVotes', from: index, held })
+        if (!this.takeHeldVotes(peer, index, response.held && decodeHeldVotes(response.held)))
+          this.#ports.blame(peer, 'held votes that are not of this key')
         return 'done'
       },
       peer,
     )
   }
 
-  /** Returns votes by this node's own key in one view, or undefined if something about them is false. */
-  #verifiedHeldVotes(held: HeldVotesBytes): HeldVotes | undefined {
+  /** Gives the core a validator's report of this node's votes. Returns false, and drops it, if something in it is false. */
+  takeHeldVotes(origin: number, from: number, held: HeldVotes | undefined): boolean {
+    if (held && !this.#isOwn(held)) return false
+    this.#ports.pushFrom(origin, { type: 'heldVotes', from, held })
+    return true
+  }
+
+  /** Returns whether this node's key has signed all of these in their view. */
+  #isOwn({ view, votes, proposal }: HeldVotes): boolean {
     const { signatures, core } = this.#ports
     const { self, validators } = core.config
-    if (epochOfView(held.view) !== core.epoch) return undefined
-    const votes = held.votes.map(decodeVote)
-    const proposal = held.proposal && decodeProposal(held.proposal)
-    const isOwn = votes.every(vote => vote.signer === self && vote.view === held.view && signatures.vote(vote))
-    const isOwnProposal =
-      !proposal ||
-      (proposal.block.header.view === held.view &&
-        leaderOf(held.view, validators) === self &&
-        signatures.proposal(proposal))
-    return isOwn && isOwnProposal ? { view: held.view, votes, proposal } : undefined
+    if (epochOfView(view) !== core.epoch) return false
+    if (!votes.every(vote => vote.signer === self && vote.view === view && signatures.vote(vote))) return false
+    if (!proposal) return true
+    return proposal.block.header.view === view && leaderOf(view, validators) === self && signatures.proposal(proposal)
   }
 }
+
+const decodeHeldVotes = ({ view, votes, proposal }: HeldVotesBytes): HeldVotes => ({
+  view,
+  votes: votes.map(decodeVote),
+  proposal: proposal && decodeProposal(proposal),
+})

@@ -30,7 +30,7 @@ async function start({ home }: TestLedger, ...peers: ((request: FetchRequest) =>
     observe: effect => effect.type === 'report' && seen.events.push(effect.event.type),
     peers: {
       send: (to, message) => void seen.sent.push([to, message]),
-      ...{ broadcast: ignore, publish: ignore, announce: ignore },
+      ...{ broadcast: ignore, notify: ignore, publish: ignore, announce: ignore },
       blame: (_, reason) => void seen.blamed.push(reason),
       reachable: () => peers.map((_, at) => at + 1),
       request: async (peer, request) => {

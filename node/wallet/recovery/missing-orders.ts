@@ -5,13 +5,15 @@
 //
 // Limit: A restored wallet does not find an order whose tokens are past their date, even if an outage of the ledger has
 // kept them valid. Nor does it find a former bank whose tokens had all expired when the backup was made.
+
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import type { MupibError } from '../../../proto/errors.ts'
 import { FieldReader } from '../../../proto/field-reader.ts'
 import { limits } from '../../../proto/limits.ts'
-import { type CallLimits, silentMs } from '../../common/http/client.ts'
-import { toMupibError } from '../../common/runtime/errors.ts'
-import { Mutex } from '../../common/runtime/mutex.ts'
+import { bankRequests } from '../../party/requests/bank.ts'
+import { type CallLimits, silentMs } from '../../platform/http/client.ts'
+import { toMupibError } from '../../platform/runtime/errors.ts'
+import { Mutex } from '../../platform/runtime/mutex.ts'
 import type { WalletContext } from '../context.ts'
 import type { Counterparties } from '../counterparties.ts'
 import type { WalletHome } from '../home.ts'
@@ -135,7 +137,7 @@ export class MissingOrders {
   /** Compares a bank's list of orders with the store. Throws what asking throws, and `malformed`. */
   async *#missingAt(bank: string, patience?: CallLimits): AsyncGenerator<MissingOrder> {
     const { store } = this.#state
-    const orders = readOrders(await this.#parties.bank(bank, 'GET', '/withdrawals', undefined, patience))
+    const orders = readOrders(await this.#parties.bank(bank, bankRequests.withdrawals(), patience))
     const known = new Map<string, (number | undefined)[]>()
     for await (const entry of store.newest(Number.POSITIVE_INFINITY))
       if (entry.kind === 'withdrawal') known.set(entry.order, [...(known.get(entry.order) ?? []), entry.publication])

@@ -10,12 +10,14 @@
 // ask or that has ended. Second, the auditor has lost its store too, and the tills have not presented their sales again
 // yet. Third, the wallet lacks only a return that its present auditor has not heard of, and its bank is silent. Fourth,
 // the user returns tokens with `--unchecked`, or with `--anyway` while the auditor is silent.
+
 import { MupibError, transientCodes } from '../../../proto/errors.ts'
 import { FieldReader } from '../../../proto/field-reader.ts'
 import { readSignedParts } from '../../../proto/payment/payment.ts'
-import type { MemberRole } from '../../common/party/party-home.ts'
-import { toMupibError } from '../../common/runtime/errors.ts'
-import { atMost } from '../../common/runtime/timers.ts'
+import type { MemberRole } from '../../party/party-home.ts'
+import { auditorRequests } from '../../party/requests/auditor.ts'
+import { toMupibError } from '../../platform/runtime/errors.ts'
+import { atMost } from '../../platform/runtime/timers.ts'
 import type { WalletContext } from '../context.ts'
 import type { WalletHome } from '../home.ts'
 import { byAge } from '../rules.ts'
@@ -83,7 +85,7 @@ async function lacksReturn(context: WalletContext): Promise<boolean> {
 
 async function lacksPayment({ home, parties, state }: WalletContext, auditor: string): Promise<boolean> {
   const reply = new FieldReader(
-    await parties.auditor(auditor, 'GET', '/payments/newest'),
+    await parties.auditor(auditor, auditorRequests.newestPayment()),
     "the auditor's newest payment",
     'malformed',
   )

@@ -1,23 +1,24 @@
 // Continues the orders, payments and returns that a crash or a missing answer has left open.
-import type { RecoveryHooks, WalletContext } from '../context.ts'
-import type { Entry, PaymentEntry } from '../entries.ts'
+import { toMupibError } from '../../platform/runtime/errors.ts'
+import { KeyedMutex } from '../../platform/runtime/mutex.ts'
+import type { WalletContext, WalletRecoveryHooks } from '../context.ts'
+import type { PaymentEntry, WalletEntry } from '../entries.ts'
 import type { Outcome } from '../entry-runner.ts'
 import type { Orders } from '../orders.ts'
 import type { Payments } from '../payments.ts'
 import { finishReturn } from '../returns.ts'
 import { lacksReceipt } from '../rules.ts'
 import { unconfirmed } from './old-copy.ts'
-import { ResendQueues } from './resend-queues.ts'
 import { endStrandedPayment, takeBackTokens } from './unfinished-payments.ts'
 
 export class OpenEntries {
   readonly #context: WalletContext
   readonly #orders: Orders
   readonly #payments: Payments
-  readonly #recovery: RecoveryHooks
+  readonly #recovery: WalletRecoveryHooks
   readonly #queues = new ResendQueues()
 
-  constructor(context: WalletContext, orders: Orders, payments: Payments, recovery: RecoveryHooks) {
+  constructor(context: WalletContext, orders: Orders, payments: Payments, recovery: WalletRecoveryHooks) {
     this.#context = context
     this.#orders = orders
     this.#payments = payments
@@ -28,14 +29,14 @@ export class OpenEntries {
    * Continues these entries, and returns their outcomes in the same order. Small returns start first, because one that
    * is too large for the link times out, and all that wait behind it then fail too.
    */
-  resume(entries: readonly Entry[]): Promise<Outcome[]> {
-    const sizeOf = (entry: Entry): number => (entry.kind === 'return' ? entry.payment.tokens.length : 0)
+  resume(entries: readonly WalletEntry[]): Promise<Outcome[]> {
+    const sizeOf = (entry: WalletEntry): number => (entry.kind === 'return' ? entry.payment.tokens.length : 0)
     const bySize = entries.toSorted((a, b) => sizeOf(a) - sizeOf(b))
     const begun = new Map(bySize.map(entry => [entry, this.#resumeEntry(entry)]))
     return Promise.all(entries.map(entry => begun.get(entry)!))
   }
 
-  #resumeEntry(entry: Entry): Promise<Outcome> {
+  #resumeEntry(entry: WalletEntry): Promise<Outcome> {
     switch (entry.kind) {
       case 'withdrawal':
         return this.#resend(entry, () => this.#orders.send(entry))
@@ -47,7 +48,7 @@ export class OpenEntries {
   }
 
   /** Orders and returns have separate queues, so that an order that always times out cannot delay expiring tokens. */
-  #resend<T extends Entry>(entry: T, send: () => Promise<T>): Promise<Outcome<T>> {
+  #resend<T extends WalletEntry>(entry: T, send: () => Promise<T>): Promise<Outcome<T>> {
     const { state, runner } = this.#context
     return runner.run(entry, () => this.#queues.run(`${entry.kind} ${state.bankOf(entry)}`, send))
   }
@@ -89,5 +90,26 @@ export class OpenEntries {
       throw unconfirmed(error, 'try again later, or name another auditor in config.json')
     })
     return endStrandedPayment(this.#context, entry)
+  }
+}
+
+/** Resends open requests to a bank one after the other. If they shared a slow link, all of them would time out. */
+class ResendQueues {
+  readonly #queues = new KeyedMutex<string>()
+  readonly #lastTimeouts = new Map<string, unknown>()
+
+  /**
+   * Calls `send` once the earlier requests of its queue are done, and throws what it throws. If one of those requests
+   * times out, throws that error without sending.
+   */
+  run<T>(queue: string, send: () => Promise<T>): Promise<T> {
+    const before = this.#lastTimeouts.get(queue)
+    return this.#queues.run(queue, async () => {
+      if (this.#lastTimeouts.get(queue) !== before) throw this.#lastTimeouts.get(queue)
+      return send().catch(error => {
+        if (toMupibError(error).code === 'timeout') this.#lastTimeouts.set(queue, error)
+        throw error
+      })
+    })
   }
 }

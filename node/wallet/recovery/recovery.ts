@@ -8,10 +8,10 @@
 // 6. If the store may be old and neither step 1 nor 4 has failed, tokens too old to pay with go back to the bank.
 
 import type { MupibError } from '../../../proto/errors.ts'
-import { toMupibError } from '../../common/runtime/errors.ts'
-import { Mutex } from '../../common/runtime/mutex.ts'
-import type { RecoveryHooks, WalletContext } from '../context.ts'
-import type { Entry, KeyEpoch, ReturnEntry } from '../entries.ts'
+import { toMupibError } from '../../platform/runtime/errors.ts'
+import { Mutex } from '../../platform/runtime/mutex.ts'
+import type { WalletContext, WalletRecoveryHooks } from '../context.ts'
+import type { KeyEpoch, ReturnEntry, WalletEntry } from '../entries.ts'
 import type { Outcome } from '../entry-runner.ts'
 import type { Orders } from '../orders.ts'
 import type { Payments } from '../payments.ts'
@@ -33,7 +33,7 @@ export interface Recovered {
   readonly unordered: number
 }
 
-export class Recovery implements RecoveryHooks {
+export class WalletRecovery implements WalletRecoveryHooks {
   readonly #context: WalletContext
   readonly #missingOrders: MissingOrders
   readonly #openEntries: OpenEntries
@@ -76,7 +76,7 @@ export class Recovery implements RecoveryHooks {
     return shrinkReturn(this.#context, entry, epoch, refusal)
   }
 
-  resume(entries: readonly Entry[]): Promise<Outcome[]> {
+  resume(entries: readonly WalletEntry[]): Promise<Outcome[]> {
     return this.#openEntries.resume(entries)
   }
 

@@ -20,7 +20,7 @@ async function refusedOf(
   return new Set(code === 'not_found' ? tokens.filter(token => isUnsigned(context.home, token)) : [])
 }
 
-/** See `RecoveryHooks.shrinkReturn`. Throws what asking the bank throws. */
+/** See `WalletRecoveryHooks.shrinkReturn`. Throws what asking the bank throws. */
 export async function shrinkReturn(
   context: WalletContext,
   entry: ReturnEntry,

@@ -35,7 +35,9 @@ import { MupibError } from '../../../proto/errors.ts'
 import { serialText } from '../../../proto/payment/serial.ts'
 import { isoTime } from '../../../proto/time.ts'
 import type { LooseToken } from '../../../proto/token.ts'
-import { partsOf } from '../../common/runtime/parts.ts'
+import { auditorRequests } from '../../party/requests/auditor.ts'
+import { bankRequests } from '../../party/requests/bank.ts'
+import { partsOf } from '../../platform/runtime/parts.ts'
 import type { WalletContext } from '../context.ts'
 import { type OwnToken, tokenName } from '../rules.ts'
 import { checkBankServes, issuerOf, isUnsigned } from '../state.ts'
@@ -62,11 +64,11 @@ export async function statesAt(
   const states: Known[] = []
   for (const part of partsOf(tokens, askedMax)) {
     const serials = part.map(({ group, index }) => serialText(members, group.bank, group.publication, index))
-    const request = ['POST', '/tokens/state', { serials }] as const
+    const body = { serials }
     const reply: { states?: Record<string, unknown> } =
       party === 'bank'
-        ? await parties.bank(issuerOf(home, part), ...request)
-        : await parties.auditor(auditor, ...request)
+        ? await parties.bank(issuerOf(home, part), bankRequests.tokenStates({ body }))
+        : await parties.auditor(auditor, auditorRequests.tokenStates({ body }))
     for (const serial of serials) {
       const answer = knownStates.find(known => known === reply.states?.[serial])
       if (!answer) throw new MupibError('malformed', `no state of token ${serial} in the answer`)

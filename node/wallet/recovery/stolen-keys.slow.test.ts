@@ -9,8 +9,8 @@ import { MupibError } from '../../../proto/errors.ts'
 import { signStatement, statementToJson } from '../../../proto/statements.ts'
 import type { Auditor } from '../../auditor/auditor.ts'
 import type { Returned } from '../../bank/tokens/returns.ts'
-import * as http from '../../common/http/client.ts'
-import { MemberNews } from '../../common/party/members/member-news.ts'
+import { MemberNews } from '../../party/members/member-news.ts'
+import * as http from '../../platform/http/client.ts'
 import { rekey } from '../../testing/parties/auditor.ts'
 import { endMember, revoke } from '../../testing/parties/bank.ts'
 import { PartyWorld } from '../../testing/parties/party-world.ts'
@@ -99,7 +99,7 @@ describe('with the key of the bank', () => {
     revoke(world.net, fingerprint)
     await until(() => auditor.home.members.isRevoked(fingerprint))
     await reopen()
-    vi.spyOn(Counterparties.prototype, 'bank').mockImplementationOnce(async (_bank, _method, _path, body) => ({
+    vi.spyOn(Counterparties.prototype, 'bank').mockImplementationOnce(async (_bank, [, , body]) => ({
       states: Object.fromEntries((body as { serials: string[] }).serials.map(serial => [serial, 'consumed'])),
     }))
     await wallet.returnTokens(1)

@@ -4,10 +4,12 @@
 // Limit: If a wallet holds an approval that the auditor has lost, and no receipt, it counts the payment as paid for as
 // long as the till is away. `user recover` frees the tokens only after the till has presented the payment again and the
 // auditor has declined it.
+
 import { bytesEqual } from '../../../proto/bytes.ts'
 import { readAuthorization } from '../../../proto/payment/authorization.ts'
 import { presentedToJson } from '../../../proto/payment/payment.ts'
 import { isGivenUp } from '../../../proto/statements.ts'
+import { auditorRequests } from '../../party/requests/auditor.ts'
 import type { WalletContext } from '../context.ts'
 import type { PaymentEntry } from '../entries.ts'
 import { type VendorReply, waitForRejection } from '../payments.ts'
@@ -32,8 +34,8 @@ export async function takeBackTokens(
   if (isInBlock || !bytesEqual(payment.holder, home.key.publicKey)) return entry
   const reply: VendorReply =
     mayBeForged && isUnsold
-      ? await parties.auditor(payment.auditor, 'POST', '/inquiries', presentedToJson(payment))
-      : await parties.auditor(payment.auditor, 'GET', `/payments/${digest}`)
+      ? await parties.auditor(payment.auditor, auditorRequests.inquire({ body: presentedToJson(payment) }))
+      : await parties.auditor(payment.auditor, auditorRequests.authorization({ digest }))
   const authorization = await news.read(() => readAuthorization(reply.authorization, home, payment.auditor, digest))
   const { answer, block, time } = authorization.statement
   if (!isGivenUp(answer) || block !== 0) return entry

@@ -3,7 +3,7 @@
 
 import { bytesEqual } from '../../../proto/bytes.ts'
 import type { LooseToken } from '../../../proto/token.ts'
-import { partsOf, sendParts } from '../../common/runtime/parts.ts'
+import { partsOf, sendParts } from '../../platform/runtime/parts.ts'
 import type { WalletContext } from '../context.ts'
 import type { KeyEpoch, PaymentEntry, WriteOff } from '../entries.ts'
 import { signReturn } from '../returns.ts'

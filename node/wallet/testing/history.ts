@@ -1,12 +1,12 @@
 // Gives a wallet a long history cheaply, for tests and benchmarks of its opening.
 import { bytesOfHex } from '../../../proto/bytes.ts'
-import { openLevelDatabase } from '../../common/storage/level-database.ts'
+import { firstMinuteOf, spendingTable } from '../../extensions/paywall/buyer/spending.ts'
+import { openLevelDatabase } from '../../platform/storage/level-database.ts'
 import { openAccount } from '../../testing/parties/bank.ts'
 import type { PartyWorld } from '../../testing/parties/party-world.ts'
 import type { PaymentEntry } from '../entries.ts'
 import type { WalletHome } from '../home.ts'
 import type { TokenState } from '../rules.ts'
-import { firstMinuteOf } from '../spending.ts'
 import { WalletStore } from '../store.ts'
 
 /** Starts an auditor and the vendor `shop`. */
@@ -45,7 +45,7 @@ export async function walletWithHistory(world: PartyWorld, name: string, payment
       ...change({ kind: 'free' }),
       ...change({ kind: 'pledged', to: entry.digest }),
       ...store.putEntry(open),
-      store.putSpending(now - payments + copy, 5n),
+      spendingTable.put([now - payments + copy], 5n),
       store.putTotals(totals),
     ])
     await store.write([...change(undefined), ...store.putEntry(paid), store.putTotals(totals)])

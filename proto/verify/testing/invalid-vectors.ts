@@ -1,10 +1,12 @@
 // The invalid test vectors, by the number of the check in docs/reference/proofs.md that each fails. `words` are from our
 // verifier's message, so that the test can tell that the vector fails for the intended reason. They are not shipped.
-import { concatBytes, toHex } from '../../bytes.ts'
+import { concatBytes, fromHex, toHex } from '../../bytes.ts'
 import type { Charter, SignedCharter } from '../../charter/charter.ts'
+import { zeroDigest } from '../../crypto/hash.ts'
 import type { Finality, HistoryStep } from '../../finality.ts'
 import { named, signedBy, signedByAll } from '../../testing/charters.ts'
 import { digestOfName, start } from '../../testing/fixtures.ts'
+import { encodeTransactionVerdict, recordLeafHash, transactionLeafHash } from '../../verdict.ts'
 import { ofChannel } from './valid-vectors.ts'
 import {
   type Accepting,
@@ -18,6 +20,7 @@ import {
   make,
   orderTwo,
   plain,
+  refusedInBatch,
   replaced,
   second,
   standby,
@@ -62,6 +65,23 @@ const payment: Making = { tokens: [{}, {}] }
 const firstUse = { record: other, transaction: 0, payload: other }
 /** Where a transaction leaf has the flags of its first token. */
 const flags = 103
+/** Where a record leaf has its refusal. */
+const refusal = 73
+
+const batched: Making = { ...payment, batch: {} }
+const notInBatch = 'not among those of the batch'
+const { record: foreign } = make({ ...batched, record: { record: other } }).file
+const { record: refused } = make(refusedInBatch).file
+/** Shows the leaf below a batch's as a transaction of that batch. */
+const asTransaction = (how: Making): Case => ({
+  ...how,
+  edit: ({ batch, record: { leaf, path }, ...file }) => ({
+    ...file,
+    format: 'mupib-proof/1',
+    record: batch,
+    transaction: { leaf, path },
+  }),
+})
 
 const cases: [check: number, name: string, words: string, how: Case][] = [
   [1, 'an unknown field', 'more: absent', set({ more: 1 })],
@@ -75,6 +95,15 @@ const cases: [check: number, name: string, words: string, how: Case][] = [
   [1, 'upper-case hex', 'lower-case hex', { edit: file => ({ ...file, finality: file.finality.toUpperCase() }) }],
   [1, 'format 2 without charters', 'format: one of', set({ format: 'mupib-proof/2' })],
   [1, 'format 1 with charters', 'format: one of', set({ format: 'mupib-proof/1' }, under(approved))],
+  [1, 'format 3 without a batch', 'format: one of', set({ format: 'mupib-proof/3' })],
+  [1, 'format 1 with a batch', 'format: one of', set({ format: 'mupib-proof/1' }, batched)],
+  [
+    1,
+    'format 2 with a batch and charters',
+    'format: one of',
+    set({ format: 'mupib-proof/2' }, { ...batched, ...under(approved) }),
+  ],
+  [1, 'a batch within a batch', 'batch: absent', inPart('batch', batch => ({ batch }), batched)],
   [1, 'a token without a transaction', 'beside a transaction', set({ token: 0 })],
   [2, 'a file of another network', 'proof is of another network', set({ network: other })],
   [3, 'a byte after a charter', 'after the end', { by: first.epoch, charters: [longer(first.bytes)] }],
@@ -144,9 +173,24 @@ const cases: [check: number, name: string, words: string, how: Case][] = [
   [13, 'a record at another index', 'not among those of the block', inPart('record', () => ({ index: 3 }))],
   [13, 'a record path that is too long', 'too long', inPart('record', ({ path }) => ({ path: [...path, other] }))],
   [13, 'an index beyond the count', 'no such place', inPart('record', () => ({ index: 10 }))],
+  [13, 'a batch at another index', 'not among those of the block', inPart('batch', () => ({ index: 3 }), batched)],
+  [
+    13,
+    'a batched leaf as a record of the block',
+    'not among those of the block',
+    {
+      ...batched,
+      edit: ({ batch, ...file }) => ({
+        ...file,
+        format: 'mupib-proof/1',
+        record: { ...batch, leaf: file.record.leaf },
+      }),
+    },
+  ],
   [14, 'a byte after the record leaf', 'after the end', { recordLeaf: longer }],
-  [14, 'an unknown kind of record', 'no record kind', { recordLeaf: withByte(32, 9) }],
-  [14, 'an unknown refusal', 'no refusal', { recordLeaf: withByte(73, 20) }],
+  [14, 'an unknown kind of record', 'no record kind', { recordLeaf: withByte(32, 10) }],
+  [14, 'an unknown refusal', 'no refusal', { recordLeaf: withByte(refusal, 20) }],
+  [14, 'an unknown part', 'unknown fields', { ...batched, recordLeaf: withByte(refusal + 1, 4) }],
   [14, 'a number of 2^53 or more', 'beyond 2^53', { recordLeaf: withByte(66, 0x20) }],
   [
     14,
@@ -165,6 +209,13 @@ const cases: [check: number, name: string, words: string, how: Case][] = [
   ],
   [15, 'a valid token that is charged', 'is charged', { tokens: [{ charged: true }] }],
   [15, 'a first use of a valid token', 'a first use', { tokens: [{ firstUse }] }],
+  [15, 'a batched leaf as a transaction', 'transaction', asTransaction(batched)],
+  [
+    16,
+    'a batched leaf that decodes as a transaction',
+    'not among those of the record',
+    asTransaction({ ...batched, recordLeaf: () => encodeTransactionVerdict(make(payment).payment!) }),
+  ],
   [
     16,
     'a transaction of another record',
@@ -204,6 +255,25 @@ const cases: [check: number, name: string, words: string, how: Case][] = [
     'lacks valid signatures',
     { sign },
   ]),
+  [26, "a byte after the batch's leaf", 'after the end', { ...batched, batchLeaf: longer }],
+  [26, 'a token block as a batch', 'stands for its batch is none', { ...batched, batch: { kind: 'tokenBlock' } }],
+  // The last of three leaves has the same path as the last of two.
+  [27, 'a wrong count that fits the path', notInBatch, inPart('record', () => ({ index: 1, count: 2 }), batched)],
+  [
+    27,
+    'a token block that its batch has left out',
+    notInBatch,
+    { ...batched, batchBlocks: 1, batch: { transactions: 0, transactionsRoot: zeroDigest } },
+  ],
+  [28, 'a token block of another batch', notInBatch, set({ record: foreign }, batched)],
+  [
+    28,
+    'a refused token block as accepted',
+    notInBatch,
+    inPart('record', () => ({ leaf: toHex(withByte(refusal, 0)(fromHex(refused.leaf))) }), refusedInBatch),
+  ],
+  [28, 'a batched leaf with the tag of a record', notInBatch, { ...batched, batchedHash: recordLeafHash }],
+  [28, 'a batched leaf with the tag of a transaction', notInBatch, { ...batched, batchedHash: transactionLeafHash }],
 ]
 
 export const invalidVectors = cases.map(([check, name, words, how]) => {

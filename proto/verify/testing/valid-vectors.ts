@@ -7,10 +7,16 @@ import { rootFromPath } from '../../crypto/merkle.ts'
 import { decodeFinality } from '../../finality.ts'
 import { encodeGenesis } from '../../genesis.ts'
 import { historyLeaf } from '../../history.ts'
-import { shareSignature } from '../../records.ts'
 import { named, signedByAll } from '../../testing/charters.ts'
 import { digestOfName, keyOf, start } from '../../testing/fixtures.ts'
-import { type ChannelStatus, recordLeafHash, type TokenVerdict, transactionLeafHash } from '../../verdict.ts'
+import { shareSignature } from '../../testing/shared-signature.ts'
+import {
+  batchedLeafHash,
+  type ChannelStatus,
+  recordLeafHash,
+  type TokenVerdict,
+  transactionLeafHash,
+} from '../../verdict.ts'
 import {
   alice,
   draft,
@@ -21,6 +27,7 @@ import {
   type Making,
   make,
   plain,
+  refusedInBatch,
   replaced,
   second,
   standby,
@@ -83,6 +90,7 @@ const shared = enact(
 )
 const afterStandby: Making = { ...ofToken(), by: standby.epoch }
 const afterReplacing: Making = { ...ofToken(), by: replaced.epoch, charters: [replaced.bytes] }
+const batched: Making = { ...ofToken(), batch: {}, record: { allValid: true } }
 const worked: Making = { ...afterReplacing, height: 5, madeIn: 0, later: [13] }
 
 export const validVectors = [
@@ -120,9 +128,18 @@ export const validVectors = [
   valid('the seal of an epoch that has ended', { height: 10 }, { known: [replaced.bytes], hasEnded: true }),
   valid('epoch 2', { by: second.epoch, charters: [first.bytes, second.bytes] }),
   valid('a charter whose record shares its signature', { by: shared.epoch, charters: [shared.bytes] }),
+  valid('a token in a batched token block', batched),
+  valid('a double spend in a batched token block', { ...ofToken(verdicts[3]), batch: {} }),
+  valid('a refused token block in a batch', refusedInBatch),
+  valid('the only token block of a batch', { ...batched, batchBlocks: 1 }),
+  valid('the last token block of a full batch', { ...batched, batchBlocks: 256 }),
+  valid('a batched token block with charters', { ...afterReplacing, ...batched, later: [21] }),
+  valid('a batch itself', {
+    record: { kind: 'tokenBatch', number: 1, transactions: 3, transactionsRoot: digestOfName('token blocks') },
+  }),
 ]
 
-/** Returns the values that a verifier computes for the first vector. */
+/** Returns the values that a verifier computes for the first vector, and one for the first with a batch. */
 export function workedValues() {
   const { file, block } = make(worked)
   const { steps, certificate } = decodeFinality(fromHex(file.finality))
@@ -142,5 +159,6 @@ export function workedValues() {
     stepOutcome: certificate.outcome,
     voteMessage: toHex(voteMessage(plain.network, certificate)),
     signerKeys: certificate.signatures.map(({ signer }) => toHex(replaced.epoch.keys[signer])),
+    batchedLeafHash: toHex(batchedLeafHash(fromHex(make(batched).file.record.leaf))),
   }
 }

@@ -3,6 +3,7 @@
 import { ed25519 } from '@noble/curves/ed25519.js'
 import { bytesToNumberLE, numberToBytesLE } from '@noble/curves/utils.js'
 import { sha512 } from '@noble/hashes/sha2.js'
+import { recordOf } from '../../answer.ts'
 import { concatBytes, toHex, Writer } from '../../bytes.ts'
 import { type Ballot, createBlock, encodeHeader, outcomeOf, quorumOf, type VoteKind } from '../../chain.ts'
 import { type Epoch, epochOfCharter, foundingEpoch } from '../../charter/approval.ts'
@@ -21,6 +22,7 @@ import { named, signedByAll } from '../../testing/charters.ts'
 import { digestOfName, genesisContent, keyOf, start } from '../../testing/fixtures.ts'
 import { signPayload } from '../../token.ts'
 import {
+  batchedLeafHash,
   encodeRecordVerdict,
   encodeTransactionVerdict,
   type RecordVerdict,
@@ -138,6 +140,27 @@ export interface Making extends Certifying {
   readonly transactionLeaf?: Bend<Uint8Array>
   readonly token?: number
   readonly charters?: readonly Uint8Array[]
+  /** Puts the record into a batch, and changes these fields of the batch's leaf. */
+  readonly batch?: Partial<RecordVerdict>
+  /** How many token blocks the batch has. The record is the last of them. */
+  readonly batchBlocks?: number
+  readonly batchLeaf?: Bend<Uint8Array>
+  /** Hashes the leaves below the batch's. */
+  readonly batchedHash?: Bend<Uint8Array>
+}
+
+/** Certifies a batch whose last token block is this record. */
+function batchedAnswerOf(record: RecordVerdict, how: Making) {
+  const { batchBlocks: count = 3, batchedHash = batchedLeafHash } = how
+  const recordLeaf = (how.recordLeaf ?? (same => same))(encodeRecordVerdict(record))
+  const others = Array.from({ length: count - 1 }, (_, at) => Uint8Array.of(at))
+  const leaves = [...others, recordLeaf].map(batchedHash)
+  const own = { record: digestOfName('batch'), kind: 'tokenBatch', signer: auditor, number: 1 } as const
+  const below = { transactions: count, transactionsRoot: toHex(merkleRoot(leaves)) }
+  const batch = { ...bareRecord, ...own, ...below, ...how.batch }
+  const { answer, block } = answerOf(batch, { ...how, recordLeaf: how.batchLeaf })
+  const place = { leafIndex: count - 1, leafCount: count, path: merklePath(leaves, count - 1).map(toHex) }
+  return { answer: { ...answer, ...place, recordLeaf, batch: recordOf(answer) }, block }
 }
 
 /** Returns a proof file, and the facts from which it was made. */
@@ -151,11 +174,17 @@ export function make(how: Making = {}) {
   const user = { ...alice, gammaAfter: alice.gammaBefore + (tokens ?? []).filter(({ charged }) => charged).length }
   const ofBlock = { kind: 'tokenBlock', signer: auditor, user, transactions: 3, transactionsRoot } as const
   const record = { ...bareRecord, ...(payment && ofBlock), ...how.record }
-  const { answer, block } = answerOf(record, how)
+  const { answer, block } = (how.batch ? batchedAnswerOf : answerOf)(record, how)
   const proof = createProof({ ...answer, transactionLeaves }, by.network, payment && { transaction: 2 })
   const file = JSON.parse(proofToJson({ ...proof, token: how.token, ...(charters && { charters }) }))
   const genesis = by.network === governed.network ? 'governed' : 'plain'
   return { genesis, file, record, payment, block } as const
+}
+
+/** A token block that the ledger has refused in a batch. */
+export const refusedInBatch: Making = {
+  batch: {},
+  record: { kind: 'tokenBlock', signer: auditor, refusal: 'holder_mismatch' },
 }
 
 /** Drafts the charter after an epoch, with `g0` as its only governor unless `changes` names others. */

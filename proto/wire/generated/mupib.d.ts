@@ -854,8 +854,11 @@ export namespace mupib {
         /** ClientFrame charters. */
         charters?: (mupib.CharterList.$Properties|null);
 
+        /** ClientFrame watchRecord. */
+        watchRecord?: (Uint8Array|null);
+
         /** ClientFrame body. */
-        body?: ("submit"|"received"|"queryRecord"|"querySequence"|"sequenceHead"|"answer"|"follow"|"followed"|"cancel"|"queryStatus"|"status"|"failure"|"fetchRecord"|"record"|"queryCharters"|"charters");
+        body?: ("submit"|"received"|"queryRecord"|"querySequence"|"sequenceHead"|"answer"|"follow"|"followed"|"cancel"|"queryStatus"|"status"|"failure"|"fetchRecord"|"record"|"queryCharters"|"charters"|"watchRecord");
 
         /**
          * Encodes the specified ClientFrame message. Does not implicitly {@link mupib.ClientFrame.verify|verify} messages.
@@ -932,8 +935,11 @@ export namespace mupib {
             /** ClientFrame charters */
             charters?: (mupib.CharterList.$Properties|null);
 
+            /** ClientFrame watchRecord */
+            watchRecord?: (Uint8Array|null);
+
             /** ClientFrame body */
-            body?: ("submit"|"received"|"queryRecord"|"querySequence"|"sequenceHead"|"answer"|"follow"|"followed"|"cancel"|"queryStatus"|"status"|"failure"|"fetchRecord"|"record"|"queryCharters"|"charters");
+            body?: ("submit"|"received"|"queryRecord"|"querySequence"|"sequenceHead"|"answer"|"follow"|"followed"|"cancel"|"queryStatus"|"status"|"failure"|"fetchRecord"|"record"|"queryCharters"|"charters"|"watchRecord");
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -958,9 +964,10 @@ export namespace mupib {
           record?: mupib.FetchedRecord.$Shape|null;
           queryCharters?: number|null;
           charters?: mupib.CharterList.$Shape|null;
+          watchRecord?: Uint8Array|null;
           $unknowns?: Uint8Array[];
         } & (
-          ({ body?: undefined; submit?: null; received?: null; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer?: null; follow?: null; followed?: null; cancel?: null; queryStatus?: null; status?: null; failure?: null; fetchRecord?: null; record?: null; queryCharters?: null; charters?: null }|{ body?: "submit"; submit: mupib.Submit.$Shape; received?: null; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer?: null; follow?: null; followed?: null; cancel?: null; queryStatus?: null; status?: null; failure?: null; fetchRecord?: null; record?: null; queryCharters?: null; charters?: null }|{ body?: "received"; submit?: null; received: mupib.Received.$Shape; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer?: null; follow?: null; followed?: null; cancel?: null; queryStatus?: null; status?: null; failure?: null; fetchRecord?: null; record?: null; queryCharters?: null; charters?: null }|{ body?: "queryRecord"; submit?: null; received?: null; queryRecord: Uint8Array; querySequence?: null; sequenceHead?: null; answer?: null; follow?: null; followed?: null; cancel?: null; queryStatus?: null; status?: null; failure?: null; fetchRecord?: null; record?: null; queryCharters?: null; charters?: null }|{ body?: "querySequence"; submit?: null; received?: null; queryRecord?: null; querySequence: mupib.Sequence.$Shape; sequenceHead?: null; answer?: null; follow?: null; followed?: null; cancel?: null; queryStatus?: null; status?: null; failure?: null; fetchRecord?: null; record?: null; queryCharters?: null; charters?: null }|{ body?: "sequenceHead"; submit?: null; received?: null; queryRecord?: null; querySequence?: null; sequenceHead: mupib.SequenceHead.$Shape; answer?: null; follow?: null; followed?: null; cancel?: null; queryStatus?: null; status?: null; failure?: null; fetchRecord?: null; record?: null; queryCharters?: null; charters?: null }|{ body?: "answer"; submit?: null; received?: null; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer: mupib.RecordAnswer.$Shape; follow?: null; followed?: null; cancel?: null; queryStatus?: null; status?: null; failure?: null; fetchRecord?: null; record?: null; queryCharters?: null; charters?: null }|{ body?: "follow"; submit?: null; received?: null; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer?: null; follow: mupib.Follow.$Shape; followed?: null; cancel?: null; queryStatus?: null; status?: null; failure?: null; fetchRecord?: null; record?: null; queryCharters?: null; charters?: null }|{ body?: "followed"; submit?: null; received?: null; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer?: null; follow?: null; followed: number|Long; cancel?: null; queryStatus?: null; status?: null; failure?: null; fetchRecord?: null; record?: null; queryCharters?: null; charters?: null }|{ body?: "cancel"; submit?: null; received?: null; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer?: null; follow?: null; followed?: null; cancel: mupib.Cancel.$Shape; queryStatus?: null; status?: null; failure?: null; fetchRecord?: null; record?: null; queryCharters?: null; charters?: null }|{ body?: "queryStatus"; submit?: null; received?: null; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer?: null; follow?: null; followed?: null; cancel?: null; queryStatus: mupib.QueryStatus.$Shape; status?: null; failure?: null; fetchRecord?: null; record?: null; queryCharters?: null; charters?: null }|{ body?: "status"; submit?: null; received?: null; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer?: null; follow?: null; followed?: null; cancel?: null; queryStatus?: null; status: mupib.Status.$Shape; failure?: null; fetchRecord?: null; record?: null; queryCharters?: null; charters?: null }|{ body?: "failure"; submit?: null; received?: null; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer?: null; follow?: null; followed?: null; cancel?: null; queryStatus?: null; status?: null; failure: mupib.Failure.$Shape; fetchRecord?: null; record?: null; queryCharters?: null; charters?: null }|{ body?: "fetchRecord"; submit?: null; received?: null; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer?: null; follow?: null; followed?: null; cancel?: null; queryStatus?: null; status?: null; failure?: null; fetchRecord: Uint8Array; record?: null; queryCharters?: null; charters?: null }|{ body?: "record"; submit?: null; received?: null; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer?: null; follow?: null; followed?: null; cancel?: null; queryStatus?: null; status?: null; failure?: null; fetchRecord?: null; record: mupib.FetchedRecord.$Shape; queryCharters?: null; charters?: null }|{ body?: "queryCharters"; submit?: null; received?: null; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer?: null; follow?: null; followed?: null; cancel?: null; queryStatus?: null; status?: null; failure?: null; fetchRecord?: null; record?: null; queryCharters: number; charters?: null }|{ body?: "charters"; submit?: null; received?: null; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer?: null; follow?: null; followed?: null; cancel?: null; queryStatus?: null; status?: null; failure?: null; fetchRecord?: null; record?: null; queryCharters?: null; charters: mupib.CharterList.$Shape })
+          ({ body?: undefined; submit?: null; received?: null; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer?: null; follow?: null; followed?: null; cancel?: null; queryStatus?: null; status?: null; failure?: null; fetchRecord?: null; record?: null; queryCharters?: null; charters?: null; watchRecord?: null }|{ body?: "submit"; submit: mupib.Submit.$Shape; received?: null; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer?: null; follow?: null; followed?: null; cancel?: null; queryStatus?: null; status?: null; failure?: null; fetchRecord?: null; record?: null; queryCharters?: null; charters?: null; watchRecord?: null }|{ body?: "received"; submit?: null; received: mupib.Received.$Shape; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer?: null; follow?: null; followed?: null; cancel?: null; queryStatus?: null; status?: null; failure?: null; fetchRecord?: null; record?: null; queryCharters?: null; charters?: null; watchRecord?: null }|{ body?: "queryRecord"; submit?: null; received?: null; queryRecord: Uint8Array; querySequence?: null; sequenceHead?: null; answer?: null; follow?: null; followed?: null; cancel?: null; queryStatus?: null; status?: null; failure?: null; fetchRecord?: null; record?: null; queryCharters?: null; charters?: null; watchRecord?: null }|{ body?: "querySequence"; submit?: null; received?: null; queryRecord?: null; querySequence: mupib.Sequence.$Shape; sequenceHead?: null; answer?: null; follow?: null; followed?: null; cancel?: null; queryStatus?: null; status?: null; failure?: null; fetchRecord?: null; record?: null; queryCharters?: null; charters?: null; watchRecord?: null }|{ body?: "sequenceHead"; submit?: null; received?: null; queryRecord?: null; querySequence?: null; sequenceHead: mupib.SequenceHead.$Shape; answer?: null; follow?: null; followed?: null; cancel?: null; queryStatus?: null; status?: null; failure?: null; fetchRecord?: null; record?: null; queryCharters?: null; charters?: null; watchRecord?: null }|{ body?: "answer"; submit?: null; received?: null; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer: mupib.RecordAnswer.$Shape; follow?: null; followed?: null; cancel?: null; queryStatus?: null; status?: null; failure?: null; fetchRecord?: null; record?: null; queryCharters?: null; charters?: null; watchRecord?: null }|{ body?: "follow"; submit?: null; received?: null; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer?: null; follow: mupib.Follow.$Shape; followed?: null; cancel?: null; queryStatus?: null; status?: null; failure?: null; fetchRecord?: null; record?: null; queryCharters?: null; charters?: null; watchRecord?: null }|{ body?: "followed"; submit?: null; received?: null; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer?: null; follow?: null; followed: number|Long; cancel?: null; queryStatus?: null; status?: null; failure?: null; fetchRecord?: null; record?: null; queryCharters?: null; charters?: null; watchRecord?: null }|{ body?: "cancel"; submit?: null; received?: null; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer?: null; follow?: null; followed?: null; cancel: mupib.Cancel.$Shape; queryStatus?: null; status?: null; failure?: null; fetchRecord?: null; record?: null; queryCharters?: null; charters?: null; watchRecord?: null }|{ body?: "queryStatus"; submit?: null; received?: null; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer?: null; follow?: null; followed?: null; cancel?: null; queryStatus: mupib.QueryStatus.$Shape; status?: null; failure?: null; fetchRecord?: null; record?: null; queryCharters?: null; charters?: null; watchRecord?: null }|{ body?: "status"; submit?: null; received?: null; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer?: null; follow?: null; followed?: null; cancel?: null; queryStatus?: null; status: mupib.Status.$Shape; failure?: null; fetchRecord?: null; record?: null; queryCharters?: null; charters?: null; watchRecord?: null }|{ body?: "failure"; submit?: null; received?: null; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer?: null; follow?: null; followed?: null; cancel?: null; queryStatus?: null; status?: null; failure: mupib.Failure.$Shape; fetchRecord?: null; record?: null; queryCharters?: null; charters?: null; watchRecord?: null }|{ body?: "fetchRecord"; submit?: null; received?: null; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer?: null; follow?: null; followed?: null; cancel?: null; queryStatus?: null; status?: null; failure?: null; fetchRecord: Uint8Array; record?: null; queryCharters?: null; charters?: null; watchRecord?: null }|{ body?: "record"; submit?: null; received?: null; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer?: null; follow?: null; followed?: null; cancel?: null; queryStatus?: null; status?: null; failure?: null; fetchRecord?: null; record: mupib.FetchedRecord.$Shape; queryCharters?: null; charters?: null; watchRecord?: null }|{ body?: "queryCharters"; submit?: null; received?: null; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer?: null; follow?: null; followed?: null; cancel?: null; queryStatus?: null; status?: null; failure?: null; fetchRecord?: null; record?: null; queryCharters: number; charters?: null; watchRecord?: null }|{ body?: "charters"; submit?: null; received?: null; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer?: null; follow?: null; followed?: null; cancel?: null; queryStatus?: null; status?: null; failure?: null; fetchRecord?: null; record?: null; queryCharters?: null; charters: mupib.CharterList.$Shape; watchRecord?: null }|{ body?: "watchRecord"; submit?: null; received?: null; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer?: null; follow?: null; followed?: null; cancel?: null; queryStatus?: null; status?: null; failure?: null; fetchRecord?: null; record?: null; queryCharters?: null; charters?: null; watchRecord: Uint8Array })
         );
     }
 
@@ -1724,6 +1731,9 @@ export namespace mupib {
         /** RecordAnswer finality. */
         finality: Uint8Array;
 
+        /** RecordAnswer batch. */
+        batch?: (mupib.RecordPath.$Properties|null);
+
         /**
          * Encodes the specified RecordAnswer message. Does not implicitly {@link mupib.RecordAnswer.verify|verify} messages.
          * @param message RecordAnswer message or plain object to encode
@@ -1778,11 +1788,89 @@ export namespace mupib {
             /** RecordAnswer finality */
             finality?: (Uint8Array|null);
 
+            /** RecordAnswer batch */
+            batch?: (mupib.RecordPath.$Properties|null);
+
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
         }
 
         /** Shape of a RecordAnswer. */
         type $Shape = mupib.RecordAnswer.$Properties;
+    }
+
+    /**
+     * Properties of a RecordPath.
+     * @deprecated Use mupib.RecordPath.$Properties instead.
+     */
+    interface IRecordPath extends mupib.RecordPath.$Properties {
+    }
+
+    /** Represents a RecordPath. */
+    class RecordPath {
+
+        /**
+         * Constructs a new RecordPath.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: mupib.RecordPath.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /** RecordPath leaf. */
+        leaf: Uint8Array;
+
+        /** RecordPath index. */
+        index: number;
+
+        /** RecordPath count. */
+        count: number;
+
+        /** RecordPath path. */
+        path: Uint8Array;
+
+        /**
+         * Encodes the specified RecordPath message. Does not implicitly {@link mupib.RecordPath.verify|verify} messages.
+         * @param message RecordPath message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: mupib.RecordPath.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes a RecordPath message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {mupib.RecordPath & mupib.RecordPath.$Shape} RecordPath
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): mupib.RecordPath & mupib.RecordPath.$Shape;
+    }
+
+    namespace RecordPath {
+
+        /** Properties of a RecordPath. */
+        interface $Properties {
+
+            /** RecordPath leaf */
+            leaf?: (Uint8Array|null);
+
+            /** RecordPath index */
+            index?: (number|null);
+
+            /** RecordPath count */
+            count?: (number|null);
+
+            /** RecordPath path */
+            path?: (Uint8Array|null);
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of a RecordPath. */
+        type $Shape = mupib.RecordPath.$Properties;
     }
 }

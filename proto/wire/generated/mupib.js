@@ -1973,7 +1973,8 @@ export const mupib = $root.mupib = (() => {
          * @property {mupib.FetchedRecord.$Properties|null} [record] ClientFrame record
          * @property {number|null} [queryCharters] ClientFrame queryCharters
          * @property {mupib.CharterList.$Properties|null} [charters] ClientFrame charters
-         * @property {"submit"|"received"|"queryRecord"|"querySequence"|"sequenceHead"|"answer"|"follow"|"followed"|"cancel"|"queryStatus"|"status"|"failure"|"fetchRecord"|"record"|"queryCharters"|"charters"} [body] ClientFrame body
+         * @property {Uint8Array|null} [watchRecord] ClientFrame watchRecord
+         * @property {"submit"|"received"|"queryRecord"|"querySequence"|"sequenceHead"|"answer"|"follow"|"followed"|"cancel"|"queryStatus"|"status"|"failure"|"fetchRecord"|"record"|"queryCharters"|"charters"|"watchRecord"} [body] ClientFrame body
          * @property {Array.<Uint8Array>} [$unknowns] Unknown fields preserved while decoding when enabled
          */
 
@@ -2005,9 +2006,10 @@ export const mupib = $root.mupib = (() => {
          *   record?: mupib.FetchedRecord.$Shape|null;
          *   queryCharters?: number|null;
          *   charters?: mupib.CharterList.$Shape|null;
+         *   watchRecord?: Uint8Array|null;
          *   $unknowns?: Array.<Uint8Array>;
          * } & (
-         *   ({ body?: undefined; submit?: null; received?: null; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer?: null; follow?: null; followed?: null; cancel?: null; queryStatus?: null; status?: null; failure?: null; fetchRecord?: null; record?: null; queryCharters?: null; charters?: null }|{ body?: "submit"; submit: mupib.Submit.$Shape; received?: null; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer?: null; follow?: null; followed?: null; cancel?: null; queryStatus?: null; status?: null; failure?: null; fetchRecord?: null; record?: null; queryCharters?: null; charters?: null }|{ body?: "received"; submit?: null; received: mupib.Received.$Shape; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer?: null; follow?: null; followed?: null; cancel?: null; queryStatus?: null; status?: null; failure?: null; fetchRecord?: null; record?: null; queryCharters?: null; charters?: null }|{ body?: "queryRecord"; submit?: null; received?: null; queryRecord: Uint8Array; querySequence?: null; sequenceHead?: null; answer?: null; follow?: null; followed?: null; cancel?: null; queryStatus?: null; status?: null; failure?: null; fetchRecord?: null; record?: null; queryCharters?: null; charters?: null }|{ body?: "querySequence"; submit?: null; received?: null; queryRecord?: null; querySequence: mupib.Sequence.$Shape; sequenceHead?: null; answer?: null; follow?: null; followed?: null; cancel?: null; queryStatus?: null; status?: null; failure?: null; fetchRecord?: null; record?: null; queryCharters?: null; charters?: null }|{ body?: "sequenceHead"; submit?: null; received?: null; queryRecord?: null; querySequence?: null; sequenceHead: mupib.SequenceHead.$Shape; answer?: null; follow?: null; followed?: null; cancel?: null; queryStatus?: null; status?: null; failure?: null; fetchRecord?: null; record?: null; queryCharters?: null; charters?: null }|{ body?: "answer"; submit?: null; received?: null; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer: mupib.RecordAnswer.$Shape; follow?: null; followed?: null; cancel?: null; queryStatus?: null; status?: null; failure?: null; fetchRecord?: null; record?: null; queryCharters?: null; charters?: null }|{ body?: "follow"; submit?: null; received?: null; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer?: null; follow: mupib.Follow.$Shape; followed?: null; cancel?: null; queryStatus?: null; status?: null; failure?: null; fetchRecord?: null; record?: null; queryCharters?: null; charters?: null }|{ body?: "followed"; submit?: null; received?: null; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer?: null; follow?: null; followed: number|Long; cancel?: null; queryStatus?: null; status?: null; failure?: null; fetchRecord?: null; record?: null; queryCharters?: null; charters?: null }|{ body?: "cancel"; submit?: null; received?: null; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer?: null; follow?: null; followed?: null; cancel: mupib.Cancel.$Shape; queryStatus?: null; status?: null; failure?: null; fetchRecord?: null; record?: null; queryCharters?: null; charters?: null }|{ body?: "queryStatus"; submit?: null; received?: null; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer?: null; follow?: null; followed?: null; cancel?: null; queryStatus: mupib.QueryStatus.$Shape; status?: null; failure?: null; fetchRecord?: null; record?: null; queryCharters?: null; charters?: null }|{ body?: "status"; submit?: null; received?: null; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer?: null; follow?: null; followed?: null; cancel?: null; queryStatus?: null; status: mupib.Status.$Shape; failure?: null; fetchRecord?: null; record?: null; queryCharters?: null; charters?: null }|{ body?: "failure"; submit?: null; received?: null; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer?: null; follow?: null; followed?: null; cancel?: null; queryStatus?: null; status?: null; failure: mupib.Failure.$Shape; fetchRecord?: null; record?: null; queryCharters?: null; charters?: null }|{ body?: "fetchRecord"; submit?: null; received?: null; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer?: null; follow?: null; followed?: null; cancel?: null; queryStatus?: null; status?: null; failure?: null; fetchRecord: Uint8Array; record?: null; queryCharters?: null; charters?: null }|{ body?: "record"; submit?: null; received?: null; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer?: null; follow?: null; followed?: null; cancel?: null; queryStatus?: null; status?: null; failure?: null; fetchRecord?: null; record: mupib.FetchedRecord.$Shape; queryCharters?: null; charters?: null }|{ body?: "queryCharters"; submit?: null; received?: null; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer?: null; follow?: null; followed?: null; cancel?: null; queryStatus?: null; status?: null; failure?: null; fetchRecord?: null; record?: null; queryCharters: number; charters?: null }|{ body?: "charters"; submit?: null; received?: null; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer?: null; follow?: null; followed?: null; cancel?: null; queryStatus?: null; status?: null; failure?: null; fetchRecord?: null; record?: null; queryCharters?: null; charters: mupib.CharterList.$Shape })
+         *   ({ body?: undefined; submit?: null; received?: null; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer?: null; follow?: null; followed?: null; cancel?: null; queryStatus?: null; status?: null; failure?: null; fetchRecord?: null; record?: null; queryCharters?: null; charters?: null; watchRecord?: null }|{ body?: "submit"; submit: mupib.Submit.$Shape; received?: null; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer?: null; follow?: null; followed?: null; cancel?: null; queryStatus?: null; status?: null; failure?: null; fetchRecord?: null; record?: null; queryCharters?: null; charters?: null; watchRecord?: null }|{ body?: "received"; submit?: null; received: mupib.Received.$Shape; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer?: null; follow?: null; followed?: null; cancel?: null; queryStatus?: null; status?: null; failure?: null; fetchRecord?: null; record?: null; queryCharters?: null; charters?: null; watchRecord?: null }|{ body?: "queryRecord"; submit?: null; received?: null; queryRecord: Uint8Array; querySequence?: null; sequenceHead?: null; answer?: null; follow?: null; followed?: null; cancel?: null; queryStatus?: null; status?: null; failure?: null; fetchRecord?: null; record?: null; queryCharters?: null; charters?: null; watchRecord?: null }|{ body?: "querySequence"; submit?: null; received?: null; queryRecord?: null; querySequence: mupib.Sequence.$Shape; sequenceHead?: null; answer?: null; follow?: null; followed?: null; cancel?: null; queryStatus?: null; status?: null; failure?: null; fetchRecord?: null; record?: null; queryCharters?: null; charters?: null; watchRecord?: null }|{ body?: "sequenceHead"; submit?: null; received?: null; queryRecord?: null; querySequence?: null; sequenceHead: mupib.SequenceHead.$Shape; answer?: null; follow?: null; followed?: null; cancel?: null; queryStatus?: null; status?: null; failure?: null; fetchRecord?: null; record?: null; queryCharters?: null; charters?: null; watchRecord?: null }|{ body?: "answer"; submit?: null; received?: null; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer: mupib.RecordAnswer.$Shape; follow?: null; followed?: null; cancel?: null; queryStatus?: null; status?: null; failure?: null; fetchRecord?: null; record?: null; queryCharters?: null; charters?: null; watchRecord?: null }|{ body?: "follow"; submit?: null; received?: null; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer?: null; follow: mupib.Follow.$Shape; followed?: null; cancel?: null; queryStatus?: null; status?: null; failure?: null; fetchRecord?: null; record?: null; queryCharters?: null; charters?: null; watchRecord?: null }|{ body?: "followed"; submit?: null; received?: null; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer?: null; follow?: null; followed: number|Long; cancel?: null; queryStatus?: null; status?: null; failure?: null; fetchRecord?: null; record?: null; queryCharters?: null; charters?: null; watchRecord?: null }|{ body?: "cancel"; submit?: null; received?: null; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer?: null; follow?: null; followed?: null; cancel: mupib.Cancel.$Shape; queryStatus?: null; status?: null; failure?: null; fetchRecord?: null; record?: null; queryCharters?: null; charters?: null; watchRecord?: null }|{ body?: "queryStatus"; submit?: null; received?: null; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer?: null; follow?: null; followed?: null; cancel?: null; queryStatus: mupib.QueryStatus.$Shape; status?: null; failure?: null; fetchRecord?: null; record?: null; queryCharters?: null; charters?: null; watchRecord?: null }|{ body?: "status"; submit?: null; received?: null; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer?: null; follow?: null; followed?: null; cancel?: null; queryStatus?: null; status: mupib.Status.$Shape; failure?: null; fetchRecord?: null; record?: null; queryCharters?: null; charters?: null; watchRecord?: null }|{ body?: "failure"; submit?: null; received?: null; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer?: null; follow?: null; followed?: null; cancel?: null; queryStatus?: null; status?: null; failure: mupib.Failure.$Shape; fetchRecord?: null; record?: null; queryCharters?: null; charters?: null; watchRecord?: null }|{ body?: "fetchRecord"; submit?: null; received?: null; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer?: null; follow?: null; followed?: null; cancel?: null; queryStatus?: null; status?: null; failure?: null; fetchRecord: Uint8Array; record?: null; queryCharters?: null; charters?: null; watchRecord?: null }|{ body?: "record"; submit?: null; received?: null; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer?: null; follow?: null; followed?: null; cancel?: null; queryStatus?: null; status?: null; failure?: null; fetchRecord?: null; record: mupib.FetchedRecord.$Shape; queryCharters?: null; charters?: null; watchRecord?: null }|{ body?: "queryCharters"; submit?: null; received?: null; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer?: null; follow?: null; followed?: null; cancel?: null; queryStatus?: null; status?: null; failure?: null; fetchRecord?: null; record?: null; queryCharters: number; charters?: null; watchRecord?: null }|{ body?: "charters"; submit?: null; received?: null; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer?: null; follow?: null; followed?: null; cancel?: null; queryStatus?: null; status?: null; failure?: null; fetchRecord?: null; record?: null; queryCharters?: null; charters: mupib.CharterList.$Shape; watchRecord?: null }|{ body?: "watchRecord"; submit?: null; received?: null; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer?: null; follow?: null; followed?: null; cancel?: null; queryStatus?: null; status?: null; failure?: null; fetchRecord?: null; record?: null; queryCharters?: null; charters?: null; watchRecord: Uint8Array })
          * )} mupib.ClientFrame.$Shape
          */
 
@@ -2162,17 +2164,25 @@ export const mupib = $root.mupib = (() => {
          */
         ClientFrame.prototype.charters = null;
 
+        /**
+         * ClientFrame watchRecord.
+         * @member {Uint8Array|null|undefined} watchRecord
+         * @memberof mupib.ClientFrame
+         * @instance
+         */
+        ClientFrame.prototype.watchRecord = null;
+
         // OneOf field names bound to virtual getters and setters
         let $oneOfFields;
 
         /**
          * ClientFrame body.
-         * @member {"submit"|"received"|"queryRecord"|"querySequence"|"sequenceHead"|"answer"|"follow"|"followed"|"cancel"|"queryStatus"|"status"|"failure"|"fetchRecord"|"record"|"queryCharters"|"charters"|undefined} body
+         * @member {"submit"|"received"|"queryRecord"|"querySequence"|"sequenceHead"|"answer"|"follow"|"followed"|"cancel"|"queryStatus"|"status"|"failure"|"fetchRecord"|"record"|"queryCharters"|"charters"|"watchRecord"|undefined} body
          * @memberof mupib.ClientFrame
          * @instance
          */
         $Object.defineProperty(ClientFrame.prototype, "body", {
-            get: $util.oneOfGetter($oneOfFields = ["submit", "received", "queryRecord", "querySequence", "sequenceHead", "answer", "follow", "followed", "cancel", "queryStatus", "status", "failure", "fetchRecord", "record", "queryCharters", "charters"]),
+            get: $util.oneOfGetter($oneOfFields = ["submit", "received", "queryRecord", "querySequence", "sequenceHead", "answer", "follow", "followed", "cancel", "queryStatus", "status", "failure", "fetchRecord", "record", "queryCharters", "charters", "watchRecord"]),
             set: $util.oneOfSetter($oneOfFields)
         });
 
@@ -2226,6 +2236,8 @@ export const mupib = $root.mupib = (() => {
                 writer.uint32(/* id 16, wireType 0 =*/128).uint32(message.queryCharters);
             if (message.charters != null && $Object.hasOwnProperty.call(message, "charters"))
                 $root.mupib.CharterList.encode(message.charters, writer.uint32(/* id 17, wireType 2 =*/138).fork(), _depth + 1).ldelim();
+            if (message.watchRecord != null && $Object.hasOwnProperty.call(message, "watchRecord"))
+                writer.uint32(/* id 18, wireType 2 =*/146).bytes(message.watchRecord);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -2389,6 +2401,13 @@ export const mupib = $root.mupib = (() => {
                             break;
                         message.charters = $root.mupib.CharterList.decode(reader, reader.size(), $undefined, _depth + 1, message.charters);
                         message.body = "charters";
+                        continue;
+                    }
+                case 18: {
+                        if (wireType !== 2)
+                            break;
+                        message.watchRecord = reader.bytes();
+                        message.body = "watchRecord";
                         continue;
                     }
                 }
@@ -4228,6 +4247,7 @@ export const mupib = $root.mupib = (() => {
          * @property {Uint8Array|null} [path] RecordAnswer path
          * @property {Array.<Uint8Array>|null} [transactionLeaves] RecordAnswer transactionLeaves
          * @property {Uint8Array|null} [finality] RecordAnswer finality
+         * @property {mupib.RecordPath.$Properties|null} [batch] RecordAnswer batch
          * @property {Array.<Uint8Array>} [$unknowns] Unknown fields preserved while decoding when enabled
          */
 
@@ -4341,6 +4361,14 @@ export const mupib = $root.mupib = (() => {
         RecordAnswer.prototype.finality = $util.newBuffer([]);
 
         /**
+         * RecordAnswer batch.
+         * @member {mupib.RecordPath.$Properties|null|undefined} batch
+         * @memberof mupib.RecordAnswer
+         * @instance
+         */
+        RecordAnswer.prototype.batch = null;
+
+        /**
          * Encodes the specified RecordAnswer message. Does not implicitly {@link mupib.RecordAnswer.verify|verify} messages.
          * @function encode
          * @memberof mupib.RecordAnswer
@@ -4377,6 +4405,8 @@ export const mupib = $root.mupib = (() => {
                     writer.uint32(/* id 9, wireType 2 =*/74).bytes(message.transactionLeaves[i]);
             if (message.finality != null && $Object.hasOwnProperty.call(message, "finality") && message.finality.length)
                 writer.uint32(/* id 10, wireType 2 =*/82).bytes(message.finality);
+            if (message.batch != null && $Object.hasOwnProperty.call(message, "batch"))
+                $root.mupib.RecordPath.encode(message.batch, writer.uint32(/* id 11, wireType 2 =*/90).fork(), _depth + 1).ldelim();
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -4510,6 +4540,12 @@ export const mupib = $root.mupib = (() => {
                             delete message.finality;
                         continue;
                     }
+                case 11: {
+                        if (wireType !== 2)
+                            break;
+                        message.batch = $root.mupib.RecordPath.decode(reader, reader.size(), $undefined, _depth + 1, message.batch);
+                        continue;
+                    }
                 }
                 reader.skipType(wireType, _depth, tag);
                 if (!reader.discardUnknown) {
@@ -4528,6 +4564,202 @@ export const mupib = $root.mupib = (() => {
         };
 
         return RecordAnswer;
+    })();
+
+    mupib.RecordPath = (function() {
+
+        /**
+         * Properties of a RecordPath.
+         * @typedef {Object} mupib.RecordPath.$Properties
+         * @property {Uint8Array|null} [leaf] RecordPath leaf
+         * @property {number|null} [index] RecordPath index
+         * @property {number|null} [count] RecordPath count
+         * @property {Uint8Array|null} [path] RecordPath path
+         * @property {Array.<Uint8Array>} [$unknowns] Unknown fields preserved while decoding when enabled
+         */
+
+        /**
+         * Properties of a RecordPath.
+         * @memberof mupib
+         * @interface IRecordPath
+         * @augments mupib.RecordPath.$Properties
+         * @deprecated Use mupib.RecordPath.$Properties instead.
+         */
+
+        /**
+         * Shape of a RecordPath.
+         * @typedef {mupib.RecordPath.$Properties} mupib.RecordPath.$Shape
+         */
+
+        /**
+         * Constructs a new RecordPath.
+         * @memberof mupib
+         * @classdesc Represents a RecordPath.
+         * @constructor
+         * @param {mupib.RecordPath.$Properties=} [properties] Properties to set
+         * @property {Array.<Uint8Array>} [$unknowns] Unknown fields preserved while decoding when enabled
+         */
+        const RecordPath = function (properties) {
+            if (properties)
+                for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+                    if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                        this[keys[i]] = properties[keys[i]];
+        };
+
+        /**
+         * RecordPath leaf.
+         * @member {Uint8Array} leaf
+         * @memberof mupib.RecordPath
+         * @instance
+         */
+        RecordPath.prototype.leaf = $util.newBuffer([]);
+
+        /**
+         * RecordPath index.
+         * @member {number} index
+         * @memberof mupib.RecordPath
+         * @instance
+         */
+        RecordPath.prototype.index = 0;
+
+        /**
+         * RecordPath count.
+         * @member {number} count
+         * @memberof mupib.RecordPath
+         * @instance
+         */
+        RecordPath.prototype.count = 0;
+
+        /**
+         * RecordPath path.
+         * @member {Uint8Array} path
+         * @memberof mupib.RecordPath
+         * @instance
+         */
+        RecordPath.prototype.path = $util.newBuffer([]);
+
+        /**
+         * Encodes the specified RecordPath message. Does not implicitly {@link mupib.RecordPath.verify|verify} messages.
+         * @function encode
+         * @memberof mupib.RecordPath
+         * @static
+         * @param {mupib.RecordPath.$Properties} message RecordPath message or plain object to encode
+         * @param {$protobuf.Writer} [writer] Writer to encode to
+         * @returns {$protobuf.Writer} Writer
+         */
+        RecordPath.encode = function (message, writer, _depth) {
+            if (!writer)
+                writer = $Writer.create();
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $util.recursionLimit)
+                throw $Error("max depth exceeded");
+            if (message.leaf != null && $Object.hasOwnProperty.call(message, "leaf") && message.leaf.length)
+                writer.uint32(/* id 1, wireType 2 =*/10).bytes(message.leaf);
+            if (message.index != null && $Object.hasOwnProperty.call(message, "index") && message.index !== 0)
+                writer.uint32(/* id 2, wireType 0 =*/16).uint32(message.index);
+            if (message.count != null && $Object.hasOwnProperty.call(message, "count") && message.count !== 0)
+                writer.uint32(/* id 3, wireType 0 =*/24).uint32(message.count);
+            if (message.path != null && $Object.hasOwnProperty.call(message, "path") && message.path.length)
+                writer.uint32(/* id 4, wireType 2 =*/34).bytes(message.path);
+            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+                for (let i = 0; i < message.$unknowns.length; ++i)
+                    writer.raw(message.$unknowns[i]);
+            return writer;
+        };
+
+        /**
+         * Decodes a RecordPath message from the specified reader or buffer.
+         * @function decode
+         * @memberof mupib.RecordPath
+         * @static
+         * @param {$protobuf.Reader|Uint8Array} reader Reader or buffer to decode from
+         * @param {number} [length] Message length if known beforehand
+         * @returns {mupib.RecordPath & mupib.RecordPath.$Shape} RecordPath
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        RecordPath.decode = function (reader, length, _end, _depth, _target) {
+            if (!(reader instanceof $Reader))
+                reader = $Reader.create(reader);
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $Reader.recursionLimit)
+                throw $Error("max depth exceeded");
+            let end, message, value;
+            if (length === $undefined)
+                end = reader.len;
+            else {
+                end = reader.pos + length;
+                if (end > reader.len)
+                    throw $RangeError("index out of range");
+                length = reader.len;
+                reader.len = end;
+            }
+            message = _target || new $root.mupib.RecordPath();
+            while (reader.pos < end) {
+                let start = reader.pos;
+                let tag = reader.tag();
+                if (tag === _end) {
+                    _end = $undefined;
+                    break;
+                }
+                let wireType = tag & 7;
+                switch (tag >>>= 3) {
+                case 1: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.bytes()).length)
+                            message.leaf = value;
+                        else
+                            delete message.leaf;
+                        continue;
+                    }
+                case 2: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.uint32())
+                            message.index = value;
+                        else
+                            delete message.index;
+                        continue;
+                    }
+                case 3: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.uint32())
+                            message.count = value;
+                        else
+                            delete message.count;
+                        continue;
+                    }
+                case 4: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.bytes()).length)
+                            message.path = value;
+                        else
+                            delete message.path;
+                        continue;
+                    }
+                }
+                reader.skipType(wireType, _depth, tag);
+                if (!reader.discardUnknown) {
+                    $util.makeProp(message, "$unknowns", false);
+                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+                }
+            }
+            if (length !== $undefined) {
+                if (reader.pos !== end)
+                    throw $RangeError("index out of range");
+                reader.len = length;
+            }
+            if (_end !== $undefined)
+                throw $Error("missing end group");
+            return message;
+        };
+
+        return RecordPath;
     })();
 
     return mupib;

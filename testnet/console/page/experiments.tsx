@@ -1,21 +1,24 @@
 // The experiments that ship: start one, watch it, open its report.
 import { useEffect, useState } from 'preact/hooks'
 import { api, type Refusal } from '../../../cli/console/page/client.ts'
-import { Card, Problem, Table } from '../../../cli/console/page/parts.tsx'
+import { Badge, Card, Problem, Table } from '../../../cli/console/page/parts.tsx'
 import type { ExperimentList, ExperimentRun } from '../experiments.ts'
 
 const askEveryMs = 1_000
 
-const Run = ({ of: { name, isRunning, progress, report } }: { of: ExperimentRun }) => (
+const Run = ({ of: { name, isRunning, progress, report, outcome } }: { of: ExperimentRun }) => (
   <li>
     {report === '' ? (
       <>
         <strong>{name}</strong> {isRunning ? 'runs' : 'failed'}: {progress}
       </>
     ) : (
-      <a href={report} target="_blank" rel="noreferrer">
-        {name}
-      </a>
+      <>
+        <a href={report} target="_blank" rel="noreferrer">
+          {name}
+        </a>{' '}
+        {outcome && <Badge kind={outcome}>{outcome}</Badge>} {progress}
+      </>
     )}
   </li>
 )
@@ -40,11 +43,14 @@ export function ExperimentsView() {
     return api('/experiments', { name, engine }).then(look, setProblem)
   }
   const isBusy = list?.runs.some(({ isRunning }) => isRunning) ?? true
-  const button = (label: string, name: string, engine: string) => (
-    <button type="button" disabled={isBusy} onClick={() => start(name, engine)}>
-      {label}
-    </button>
-  )
+  const button = (label: string, name: string, engine: string, obstacle: string | undefined) =>
+    obstacle ? (
+      <small title={obstacle}>{engine === 'real' ? 'not for real' : 'not simulated'}</small>
+    ) : (
+      <button type="button" disabled={isBusy} onClick={() => start(name, engine)}>
+        {label}
+      </button>
+    )
   return (
     <>
       {(outage ?? problem) && <Problem of={(outage ?? problem)!} />}
@@ -60,14 +66,15 @@ export function ExperimentsView() {
       <Card title="Experiments" note="each in a network of its own; this one goes on">
         <Table
           head={['name', 'what is tried', '']}
-          rows={(list?.shipped ?? []).map(({ name, title }) => [
+          rows={(list?.shipped ?? []).map(({ name, title, obstacles }) => [
             ...[name, title].map(text => (
               <span key={text} class="wrapped">
                 {text}
               </span>
             )),
             <span key="" class="tokens">
-              {button('Simulate', name, 'simulated')} {button('Run for real', name, 'real')}
+              {button('Simulate', name, 'simulated', obstacles.simulated)}{' '}
+              {button('Run for real', name, 'real', obstacles.real)}
             </span>,
           ])}
         />

@@ -2,7 +2,7 @@
 // crashes, its store holds every answer that it gave a user. When a bank crashes, its store holds every transfer that
 // it confirmed; this is checked only for auditors that can be asked.
 
-import { groupBy } from '../../../node/common/runtime/lists.ts'
+import { groupBy } from '../../../node/platform/runtime/lists.ts'
 import type { Checker } from '../history.ts'
 import { brief, counted, eventsOf, Inquiry, soundOf } from './inquiry.ts'
 

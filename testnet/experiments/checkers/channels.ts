@@ -59,7 +59,9 @@ export function checkChannelMoney(inquiry: Inquiry, run: Run): void {
       inquiry.broken(`${name}: ${escrowed} put aside, ${paid} paid, ${returned} gone back, ${held} still there`)
     if (!settled) continue
     if (BigInt(settled.paid) !== BigInt(unit) * BigInt(settled.index))
-      inquiry.broken(`${name}: the ledger certified ${settled.paid} for ${settled.index} payments of ${unit}`)
+      inquiry.broken(
+        `${name}: the ledger certified ${settled.paid} for ${counted(settled.index, 'payment')} of ${unit}`,
+      )
     if (BigInt(settled.paid) !== paid || BigInt(settled.returned) !== returned)
       inquiry.broken(
         `${name}: ${settled.paid} and ${settled.returned} certified, the bank paid ${paid} and gave ${returned} back`,
@@ -131,7 +133,7 @@ export const channelsFair: Checker = run => {
     inquiry.checked += 1
     if (loss > bearable)
       inquiry.broken(
-        `${party} had ${deposited} at the bank, has ${balance}, and lost ${loss} in ${own.length} channels`,
+        `${party} had ${deposited} at the bank, has ${balance}, and lost ${loss} in ${counted(own.length, 'channel')}`,
       )
   }
   if (inquiry.checked > 0) inquiry.restsOn(`${counted(judged.length, 'channel')}, at most ${worst} lost in one of them`)

@@ -2,12 +2,12 @@
 import { describe, expect, test } from 'vitest'
 import { MupibError } from '../../../proto/errors.ts'
 import { firstViewOf } from '../../../proto/views.ts'
+import { type Graph, graphOf } from '../../network/fault-proxy/topology.ts'
 import { plausibleRun } from '../../testing/experiments.ts'
 import type { InvariantId } from '../file/invariants.ts'
 import type { HistoryEvent, Run, Seen } from '../history.ts'
-import { recoveryOf } from './healing.ts'
-import { check } from './index.ts'
-import { sameTrace } from './trace.ts'
+import { recoversAfterHealing, recoveryOf } from './healing.ts'
+import { check, sameTrace } from './index.ts'
 
 /** A charter at height 30 keeps the validators, and v3 has pruned its store. */
 function withEpochAndPruning(run: Run): Run {
@@ -496,6 +496,40 @@ describe('the checkers', () => {
       { type: 'phase', at: 70_000, phase: 'ends' },
     ]
     expect(brokenIn({ ...good, history })).toEqual(['I9'])
+  })
+
+  describe('in a sparse graph', () => {
+    const validators = ['v1', 'v2', 'v3', 'v4']
+    const fault = (at: number, edge: 'begins' | 'ends', graph?: Graph) =>
+      ({ type: 'fault', fault: 0, action: 'topology', nodes: [], text: '', at, edge, graph }) as const
+    /** One record waits from the start, and is answered at `answeredAt`. */
+    const isBroken = (run: Partial<Run>, answeredAt: number, faults: Run['history'] = []): boolean => {
+      const history: Run['history'] = [
+        { type: 'invoke', client: 'probe-1', record: 'r', tokens: [], at: 0, call: 1 },
+        ...faults,
+        { type: 'phase', at: 30_000, phase: 'healed' },
+        { type: 'return', at: answeredAt, call: 1, result: 'ok', code: undefined, height: 1, tokens: [] },
+        { type: 'phase', at: 70_000, phase: 'ends' },
+      ]
+      return recoversAfterHealing({ ...good, validators, adversaries: [], history, ...run }).verdict === 'broken'
+    }
+
+    test.each([
+      ['line', {}, true],
+      ['line', { lost: ['v4'] }, true],
+      ['line', { lost: ['v3'] }, false],
+      ['ring', { adversaries: ['v3'] }, true],
+      ['star', { adversaries: ['v2'] }, true],
+      ['star', { adversaries: ['v1'] }, false],
+    ] as const)('ask for a verdict in a %s with %o: %s', (shape, run, isAsked) => {
+      expect(isBroken({ ...run, graph: graphOf(shape, validators) }, 60_000)).toBe(isAsked)
+    })
+
+    test('ask for verdicts while a fault leaves a quorum connected, and not otherwise', () => {
+      const isAskedIn = (graph: Graph) => isBroken({}, 30_100, [fault(0, 'begins', graph), fault(29_999, 'ends')])
+      expect(isAskedIn(graphOf('line', ['v1', 'v2', 'v3']))).toBe(true)
+      expect(isAskedIn([...graphOf('line', ['v1', 'v2']), ['v3', 'v4']])).toBe(false)
+    })
   })
 
   test('name the lost stores that have halted the ledger', () => {

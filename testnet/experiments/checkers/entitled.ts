@@ -9,6 +9,7 @@ const roles: Readonly<Record<string, readonly string[]>> = {
   publication: ['bank'],
   return: ['bank'],
   tokenBlock: ['auditor'],
+  tokenBatch: ['auditor'],
   // These are authorized by the signatures inside them, so any member may submit them.
   channelOpen: ['bank', 'auditor'],
   channelClose: ['bank', 'auditor'],

@@ -1,12 +1,26 @@
 // I9: once the faults end and a quorum is up, the next verdict comes within (consecutive dead leaders + 2) view
 // timeouts, plus the longest pause between two dials. The view timeout is the one in force when the faults end. Each view
 // that a penalty takes from a living leader adds one, up to f + 1. At the end of the run, every sound node has caught up.
+//
+// In a sparse graph, a quorum is up only if paths through honest, running validators join it. Such a quorum must also keep
+// deciding within that bound while the graph is the only fault.
 
-import { sum } from '../../../node/common/runtime/lists.ts'
+import { sum } from '../../../node/platform/runtime/lists.ts'
 import { faultsTolerated, quorumOf } from '../../../proto/chain.ts'
 import type { ActionName } from '../file/manifest.ts'
 import type { Checker, Place, Run } from '../history.ts'
-import { counted, endOf, epochAt, eventsOf, firstFinals, honestOf, Inquiry, phaseAt, soundOf } from './inquiry.ts'
+import {
+  counted,
+  endOf,
+  epochAt,
+  eventsOf,
+  firstFinals,
+  graphsAt,
+  honestOf,
+  Inquiry,
+  phaseAt,
+  soundOf,
+} from './inquiry.ts'
 
 /** How long the ledger took to decide again after one fault or all faults ended, and the bound, in milliseconds. */
 export interface Recovery {
@@ -19,11 +33,11 @@ export interface Recovery {
 }
 
 /**
- * Returns the validators that cannot lead at `at`: adversaries, and those that are lost, down, paused, suspended or
+ * Returns the validators that cannot lead at `at`: adversaries, and those that are lost, out of reach, down, paused, suspended or
  * starting.
  */
 function deadLeaders(run: Run, at: number): Set<string> {
-  const dead = new Set([...run.adversaries, ...run.lost])
+  const dead = new Set(run.validators).difference(new Set(soundOf(run, at)))
   const states = new Map<string, string>()
   for (const event of eventsOf(run, 'life')) if (event.at <= at) states.set(event.node, event.state)
   for (const [node, state] of states)
@@ -68,7 +82,7 @@ export const decisionTimes = (run: Run): number[] =>
  * Returns the earliest time, at or after `from`, at which a record was waiting for its verdict, or undefined if none
  * was. Records that never get a verdict may be undecidable, so they count only if no other record waited.
  */
-function waitingSince(run: Run, from: number): number | undefined {
+export function waitingSince(run: Run, from: number): number | undefined {
   const handedIn = new Map<string, number>()
   const records = new Map<number, string>()
   const decidedAt = new Map<string, number>()
@@ -99,10 +113,12 @@ function waitingSince(run: Run, from: number): number | undefined {
   return starts.length === 0 ? undefined : starts.reduce((first, at) => Math.min(first, at))
 }
 
-/** Returns whether the sound validators form a quorum at the end of the run. */
-function hasQuorum(run: Run): boolean {
-  const { validators } = epochAt(run, Number.POSITIVE_INFINITY)
-  return soundOf(run).filter(name => validators.includes(name)).length > (2 * validators.length) / 3
+/** Returns whether the sound validators form a quorum of the last epoch, on the links that exist at `at`. */
+function hasQuorum(run: Run, at: number): boolean {
+  const last = epochAt(run, Number.POSITIVE_INFINITY)
+  const sound = soundOf(run, at, last).filter(name => last.validators.includes(name))
+  // A pending charter needs a connected quorum of the epoch before it too.
+  return sound.length >= quorumOf(last.validators.length) && soundOf(run, at).length > 0
 }
 
 /** Returns undefined if the run never healed, no quorum is left, or no record waited for a verdict afterwards. */
@@ -112,7 +128,7 @@ export function recoveryOf(run: Run): Recovery | undefined {
 }
 
 function recoveryFrom(run: Run, healedAt: number): Recovery | undefined {
-  if (!hasQuorum(run)) return undefined
+  if (!hasQuorum(run, healedAt)) return undefined
   const since = waitingSince(run, healedAt)
   if (since === undefined) return undefined
   const answers = [...eventsOf(run, 'return')].filter(({ result }) => result === 'ok').map(({ at }) => at)
@@ -143,6 +159,7 @@ const parting: ReadonlySet<string> = new Set<ActionName>([
   'partition',
   'isolate',
   'bridge',
+  'topology',
   'followLeader',
   'halfOpen',
   'flap',
@@ -157,24 +174,41 @@ export interface Mended {
 }
 
 /**
- * Returns the `parting` faults that ended within the fault phase, unless another fault was active or began during the
- * recovery.
+ * Returns the `parting` faults that ended within the fault phase, unless a fault other than a topology was active, or any
+ * fault began during the recovery.
  */
 export function mendedOf(run: Run): Mended[] {
   const faults = [...eventsOf(run, 'fault')].filter(({ edge }) => edge !== 'skipped')
   const healedAt = phaseAt(run, 'healed') ?? Number.POSITIVE_INFINITY
   const open = new Set<number>()
   return faults.flatMap(({ edge, fault, action, at }): Mended[] => {
-    if (edge === 'begins') open.add(fault)
+    if (edge === 'begins' && action !== 'topology') open.add(fault)
     else open.delete(fault)
     if (edge !== 'ends' || !parting.has(action) || open.size > 0 || at >= healedAt) return []
-    const recovery = recoveryFrom(run, at)
-    if (!recovery) return []
-    const next = faults.find(other => other.edge === 'begins' && other.at >= at)?.at ?? Number.POSITIVE_INFINITY
-    return next - at < Math.min(recovery.ms ?? Number.POSITIVE_INFINITY, recovery.boundMs)
-      ? []
-      : [{ fault, at, recovery }]
+    const recovery = undisturbedRecovery(run, at)
+    return recovery ? [{ fault, at, recovery }] : []
   })
+}
+
+/** Returns the recovery from a moment on, unless a fault began before it was over or overdue. */
+function undisturbedRecovery(run: Run, at: number): Recovery | undefined {
+  const recovery = recoveryFrom(run, at)
+  const next = eventsOf(run, 'fault').find(event => event.edge === 'begins' && event.at >= at)?.at ?? Infinity
+  return recovery && next - at >= Math.min(recovery.ms ?? Infinity, recovery.boundMs) ? recovery : undefined
+}
+
+/** How long validators get to find their paths after links were cut, in milliseconds. */
+const reroutingMs = 5_000
+
+/** Returns a moment for each view timeout in which the graph is sparse and settled, and no other fault has begun yet. */
+function sparseMoments(run: Run, healedAt: number): number[] {
+  // If paths take longer than a view may, timeouts must first grow, and no bound says for how long.
+  if (run.timeoutMs < 4 * run.linkMs) return []
+  const begun = [...eventsOf(run, 'fault')].filter(({ edge }) => edge === 'begins')
+  const until = begun.find(({ action }) => action !== 'topology')?.at ?? healedAt
+  return Array.from({ length: Math.ceil(until / run.timeoutMs) }, (_, nth) => nth * run.timeoutMs).filter(
+    at => graphsAt(run, at).length > 0 && !begun.some(fault => fault.at <= at && at < fault.at + reroutingMs),
+  )
 }
 
 /** Returns the height that each node had reached by `until`, according to its final blocks and its store. */
@@ -222,11 +256,15 @@ export const recoversAfterHealing: Checker = run => {
   const inquiry = new Inquiry('I9')
   const healedAt = phaseAt(run, 'healed')
   if (healedAt === undefined) return inquiry.finding()
-  if (!hasQuorum(run))
+  if (!hasQuorum(run, healedAt))
     return { ...inquiry.finding(), evidence: ['too many validators lie or are lost: the others are no quorum'] }
   const recovery = recoveryOf(run)
   if (recovery) judge(inquiry, run, healedAt, recovery)
   for (const { at, recovery } of mendedOf(run)) judge(inquiry, run, at, recovery)
+  for (const at of sparseMoments(run, healedAt)) {
+    const steady = undisturbedRecovery(run, at)
+    if (steady) judge(inquiry, run, at, steady)
+  }
   const end = endOf(run)
   const settledAt = phaseAt(run, 'settled') ?? Math.max(healedAt, end - run.timeoutMs)
   const honest = honestOf(run)

@@ -1,7 +1,11 @@
 // What all checkers share: counting observations, keeping the first few violations, and building a finding.
 
+import { quorumOf } from '../../../proto/chain.ts'
+import { type Graph, hasLink, reachedFrom } from '../../network/fault-proxy/topology.ts'
 import { type InvariantId, invariants } from '../file/invariants.ts'
 import type { Finding, HistoryEvent, Place, Run, Seen } from '../history.ts'
+
+export { counted } from '../../../proto/formatting.ts'
 
 /** A finding lists this many violations, and only counts the rest. */
 const evidenceMax = 5
@@ -59,8 +63,27 @@ export function* eventsOf<Type extends Seen['type']>(run: Run, type: Type): Gene
 export const honestOf = ({ validators, adversaries }: Run): string[] =>
   validators.filter(name => !adversaries.includes(name))
 
-/** Returns the sound validators: those that are honest and not `lost`. They must be healthy at the end of the run. */
-export const soundOf = (run: Run): string[] => honestOf(run).filter(name => !run.lost.includes(name))
+/** Returns the graphs that hold at a moment. A link exists if all of them have it. */
+export function graphsAt(run: Run, at: number): Graph[] {
+  const latest = new Map<number, Graph | undefined>()
+  for (const event of eventsOf(run, 'fault')) if (event.at <= at) latest.set(event.fault, event.graph)
+  return [run.graph, ...latest.values()].filter(graph => graph !== undefined)
+}
+
+/**
+ * Returns the sound validators: those that are honest and not `lost`. They must be healthy at the end of the run.
+ * In a sparse graph, they must also have a path to a quorum, and only the epoch's sound validators count as relays.
+ */
+export function soundOf(run: Run, at = Number.POSITIVE_INFINITY, { validators } = epochAt(run, at)): string[] {
+  const running = honestOf(run).filter(name => !run.lost.includes(name))
+  const graphs = graphsAt(run, at)
+  if (graphs.length === 0) return running
+  const isLinked = (one: string, other: string): boolean => graphs.every(graph => hasLink(graph, one, other))
+  const relays = running.filter(name => validators.includes(name))
+  const parts = relays.map(name => reachedFrom(name, relays, isLinked))
+  const quorum = parts.find(({ length }) => length >= quorumOf(validators.length)) ?? []
+  return running.filter(name => quorum.some(relay => relay === name || isLinked(relay, name)))
+}
 
 /** Returns the epoch at a moment, with its validators in the order in which they lead. */
 export const epochAt = (run: Run, at: number): Pick<EventOf<'epoch'>, 'epoch' | 'validators'> =>
@@ -93,9 +116,6 @@ export const endOf = ({ history }: Run): number => history.reduce((latest, { at 
 
 /** Shortens a digest for messages. */
 export const brief = (digest: string): string => (digest.length > 10 ? digest.slice(0, 8) : digest)
-
-/** "1 block", "2 blocks". */
-export const counted = (count: number, what: string): string => `${count} ${what}${count === 1 ? '' : 's'}`
 
 /** Returns the members that a fault has revoked, and no later one has given a new key. */
 export function revokedIn({ history }: Pick<Run, 'history'>): string[] {

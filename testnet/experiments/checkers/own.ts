@@ -7,8 +7,18 @@ const violationsMax = 5
 
 /** Returns all that a check knows of a run besides its history. A report stores the same. */
 export function factsOf(run: Run): Omit<Run, 'history'> {
-  const { engine, validators, adversaries, lost, timeoutMs, redialCapMs, linkMs, zeroTime } = run
-  return { engine, validators, adversaries, lost, timeoutMs, redialCapMs, linkMs, ...(zeroTime && { zeroTime }) }
+  const { engine, validators, adversaries, lost, timeoutMs, redialCapMs, linkMs, graph, zeroTime } = run
+  return {
+    engine,
+    validators,
+    adversaries,
+    lost,
+    timeoutMs,
+    redialCapMs,
+    linkMs,
+    ...(graph && { graph }),
+    ...(zeroTime && { zeroTime }),
+  }
 }
 
 /** A check that throws fails with the error's message, so it can use any library of assertions. */

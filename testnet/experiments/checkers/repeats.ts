@@ -1,7 +1,7 @@
 // I11: repeating a call that timed out is safe. A record has one effect and one answer, however often it is submitted.
 // A record with an unknown result may be decided later, but a decided record is never refused afterwards.
 
-import { groupBy } from '../../../node/common/runtime/lists.ts'
+import { groupBy } from '../../../node/platform/runtime/lists.ts'
 import type { Checker, TokenSpent } from '../history.ts'
 import { brief, counted, type EventOf, eventsOf, honestFinals, Inquiry } from './inquiry.ts'
 

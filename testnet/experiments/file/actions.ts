@@ -4,7 +4,7 @@
 // To add a fault:
 // - Declare its name and keys here, and run `npm run docs`.
 // - In testnet/experiments/runner/faults/, export under its name how it begins and ends. Simulated runs use the same
-//   code.
+//   code. A fault that holds a state only names that state: see testnet/network/intended.ts.
 // - If an engine cannot produce it, say so in testnet/experiments/support.ts. If it is over at once, list it in
 //   testnet/experiments/runner/schedule.ts, and if validators alone can have it, in scope.ts.
 // - Tell the checks. If it keeps validators apart: `parting` in testnet/experiments/checkers/healing.ts, and
@@ -14,14 +14,15 @@
 //   characters.
 // - Run it in testnet/simulated/experiment.slow.test.ts, or in runner/real-faults.slow.test.ts if it cannot be simulated.
 //   If it needs other keys than `nodes`, add them to parse.test.ts.
-// - If a new range of seeds is to draw it, add it to testnet/search/themes.ts.
+// - If searches are to draw it, add it to the usual faults or to a fault profile in testnet/search/profiles/.
 import * as z from 'zod'
+import { shapes } from '../../network/fault-proxy/topology.ts'
 import { duration, flag, named, oneOrMore, optional, rules, share, signedDuration, whole } from './values.ts'
 
 /** What each sender can flood with. */
 export const floodsBy = {
   auditor: ['records', 'forgeries', 'claims', 'garbage'],
-  user: ['requests'],
+  user: ['requests', 'forgeries'],
   stranger: ['connections', 'identities', 'requests'],
 } as const
 
@@ -54,6 +55,10 @@ const links = z
   ])
   .prefault('all')
   .meta({ title: 'links', description: 'The links that the fault hits.' })
+
+export const topology = z
+  .union([z.enum(shapes), z.array(z.tuple([numberedValidator, numberedValidator]))])
+  .meta({ title: 'topology' })
 
 const storeLoss = {
   nodes,
@@ -97,6 +102,9 @@ export const actions = {
   bridge: action('Two sides are cut off from each other, but some validators reach both.', {
     via: validators.describe('Those that reach both sides.'),
     sides: z.tuple([z.array(validator), z.array(validator)]).describe('Two lists of validators.'),
+  }),
+  topology: action('Only the links of a graph remain between the validators. Clients still reach all of them.', {
+    graph: topology.describe('The links that remain, as in `network.topology`. They need not connect all validators.'),
   }),
   // Once it is read, this `every` is called `looksEvery`, because each fault has an `every` of its own.
   followLeader: action('Whichever validator leads is cut off.', {
@@ -170,7 +178,7 @@ export const actions = {
     by: z.enum(['auditor', 'user', 'stranger']).describe('The sender.'),
     what: optional(
       z.enum([...new Set(Object.values(floodsBy).flat())]),
-      'An auditor sends tangled `records`, `forgeries` that are slow to check, `claims` on channels, or `garbage`. A user sends signed `requests` to tills and auditors. A stranger opens `connections` to validators, dials them with a record under made-up `identities`, or sends unsigned `requests`.',
+      'An auditor sends tangled `records`, `forgeries` that are slow to check, `claims` on channels, or `garbage`. A user sends signed `requests` to tills and auditors, or `forgeries`: payments of 50 forged tokens, at most two at once, through the first auditor. Only `vendor-2` takes them unchecked. A stranger opens `connections` to validators, dials them with a record under made-up `identities`, or sends unsigned `requests`.',
       "the sender's first kind",
     ),
     perSecond: whole(1).default(200).describe('How many it sends.'),

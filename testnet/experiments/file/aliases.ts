@@ -81,7 +81,8 @@ export interface Translation {
 /** Translates the content of an experiment file. Unknown keys and values pass through, for the schema to check. */
 export function translate(written: unknown): Translation {
   if (!isMapping(written)) return { content: written, gone: [], asWritten: path => path }
-  const content: Record<string, unknown> = { ...written }
+  // As in Compose, keys that begin with `x-` only hold anchors.
+  const content = Object.fromEntries(Object.entries(written).filter(([key]) => !key.startsWith('x-')))
   for (const key of ['load', 'expect']) if (key in written) content[key] = renamed(written[key])
   const faults: readonly unknown[] = Array.isArray(written.faults) ? written.faults : []
   const kept = [...faults.keys()].filter(index => hiddenActionOf(faults[index]) === undefined)

@@ -116,7 +116,7 @@ it('fails each check that gives no proper answer by its name, and keeps the repo
 
 it('obeys SIGTERM while a check is in an endless loop', async () => {
   const printed = vi.spyOn(process.stderr, 'write').mockImplementation(text => {
-    if (text === 'looping\n') process.listeners('SIGTERM').at(-1)('SIGTERM')
+    if (String(text) === 'looping\n') process.listeners('SIGTERM').at(-1)('SIGTERM')
     return true
   })
   onTestFinished(() => printed.mockRestore())

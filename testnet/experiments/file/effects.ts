@@ -1,8 +1,7 @@
-// Refuses faults that would not do what their file says: those without effect, and those that would undo each other.
-import { stretchesOf } from '../runner/schedule.ts'
+// Refuses faults that would not do what their file says.
 import { auditorTricks, bankTricks, floodsBy } from './actions.ts'
 import type { Flaw } from './explain.ts'
-import type { Action, ActionName, Fault, Manifest } from './manifest.ts'
+import type { Action, Fault, Manifest } from './manifest.ts'
 import { type Path, timeText } from './schema.ts'
 import { nodesOf } from './validators.ts'
 
@@ -34,7 +33,7 @@ export function idleIn(fault: Fault, at: number, manifest: Manifest): Flaw[] {
   }
   if (
     network.validators === 1 &&
-    ('links' in fault || ['cut', 'partition', 'isolate', 'bridge', 'followLeader'].includes(fault.action))
+    ('links' in fault || ['cut', 'partition', 'isolate', 'bridge', 'topology', 'followLeader'].includes(fault.action))
   )
     return [{ path, message: 'one validator has no links to others', hint: 'write "validators: 4" under network' }]
   const together = fault.action === 'partition' ? fault.groups : []
@@ -63,42 +62,4 @@ export function clippedJitterIn({ network, faults }: Manifest): Flaw[] {
       fault.action === 'delay' ? above(['faults', at, 'delay', 'jitter'], fault.jitter, fault.by) : [],
     ),
   ]
-}
-
-/** Returns whether a name may stand for a process, alone or with others. */
-const covers = (name: string, process: string): boolean =>
-  name === process || name === 'all' || (['validators', 'leader'].includes(name) && /^(v\d+|leader)$/.test(process))
-
-/** What a fault sets wrong, if a process has only one of it. The end of one such fault would end the other. */
-const settings: Partial<Record<ActionName, string>> = {
-  clockSkew: 'clock is still wrong',
-  clockJump: 'clock is still wrong',
-  clockDrift: 'clock is still wrong',
-  diskFull: 'disk is still full',
-  ioError: 'disk is still failing',
-  littleHeap: 'heap is still limited',
-  noDescriptors: 'descriptors are still limited',
-}
-
-/** Refuses the first fault that overlaps an earlier one of the same setting and process. */
-export function overlapsIn({ faults, phases }: Manifest): Flaw[] {
-  const stretches = stretchesOf(faults, phases.faults).flatMap(({ fault: at, from, to }) => {
-    const fault = faults[at]!
-    const setting = settings[fault.action]
-    if (!setting || !('nodes' in fault)) return []
-    return [{ at, from, to: fault.action === 'clockJump' ? phases.faults : to, nodes: fault.nodes, setting }]
-  })
-  const second = stretches.find(({ from, nodes, setting }, nth) =>
-    stretches
-      .slice(0, nth)
-      .some(
-        first =>
-          from < first.to &&
-          first.setting === setting &&
-          first.nodes.some(one => nodes.some(other => covers(one, other) || covers(other, one))),
-      ),
-  )
-  if (!second) return []
-  const hint = `end the earlier fault first${second.setting === settings.clockJump ? '; a jump lasts' : ''}`
-  return [{ path: ['faults', second.at], message: `comes while the same ${second.setting}`, hint }]
 }

@@ -28,6 +28,6 @@ test.for([
   'faults: [{kill: {nodes: v1}, pause: {nodes: v2}}]',
   'faults: [{kill: {nodes: nobody}}]',
 ])('it refuses %s', line => {
-  expect(errorsOf('name: a\ntitle: A')).toEqual([])
+  expect(errorsOf('name: a\ntitle: A\nx-common: {rate: 1}')).toEqual([])
   expect(errorsOf(`name: a\ntitle: A\n${line}`)).not.toEqual([])
 })

@@ -12,5 +12,6 @@ export function jsonSchemaText(): string {
       if (isFault) jsonSchema.oneOf = actionNames.map(name => ({ required: [name] }))
     },
   })
+  schema.patternProperties = { '^x-': { description: 'Holds anchors, and is otherwise ignored.' } }
   return `${JSON.stringify({ $schema: schema.$schema, title: 'An experiment of mupib', ...schema }, undefined, 2)}\n`
 }

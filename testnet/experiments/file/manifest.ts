@@ -1,15 +1,17 @@
 // Each key of an experiment file, with its default and its meaning; those of single faults are in actions.ts. The
 // parser, the JSON Schema and docs/reference/experiment-files.md follow from these declarations.
 import * as z from 'zod'
+import type { OwnFile } from '../../../cli/own-code/load.ts'
 import { adversaryNames } from '../../../consensus/adversaries/index.ts'
-import { channelLimits } from '../../../node/common/channel/limits.ts'
+import { channelLimits } from '../../../node/extensions/channels/limits.ts'
 import { lockSuites } from '../../../proto/channel/terms.ts'
 import { limits } from '../../../proto/limits.ts'
 import { type TrustModel, trustModels } from '../../../proto/records.ts'
 import { dishonestClients, dishonestVendors } from '../../load/dishonest/index.ts'
-import { bandwidthForm, bandwidthPattern } from '../../network/relay/geography.ts'
-import { actions } from './actions.ts'
+import { bandwidthForm, bandwidthPattern } from '../../network/fault-proxy/geography.ts'
+import { actions, topology } from './actions.ts'
 import { invariantIds } from './invariants.ts'
+import { auditorConfig, genesis } from './passed-on.ts'
 import { duration, durationIn, flag, named, optional, rules, share, whole } from './values.ts'
 
 export type ActionName = keyof typeof actions
@@ -50,13 +52,22 @@ const fault = z
   })
 
 const adversary = z.enum([...adversaryNames] as [string, ...string[]]).meta({ title: 'adversary' })
+const ownSetting = z.union([duration, z.string(), z.number(), z.boolean()])
 const misbehaviour = z
   .object({
     name: optional(adversary, 'An adversary that ships.'),
     file: optional(z.string().min(1), 'Or a module whose default export builds one from the other keys of this entry.'),
     from: optional(duration, 'The validator is honest until this time in the fault phase.', 'it is never honest'),
   })
-  .catchall(z.union([duration, z.string(), z.number(), z.boolean()]))
+  .catchall(ownSetting)
+
+/** A file of the user's own: its path, or a map with `file` and the settings that the file gets. */
+const ownFile = [
+  named(/[./]/, 'a file, such as ./mine.ts').transform((file): OwnFile => ({ file })),
+  z
+    .object({ file: z.string().min(1).describe('A module whose default export gets the other keys of this map.') })
+    .catchall(ownSetting),
+] as const
 
 const region = named(/^[a-z][a-z0-9-]*$/, 'a region, such as us-east-1')
 const resident = named(
@@ -76,6 +87,11 @@ const network = z.strictObject({
     .prefault('0ms')
     .describe('How much that delay varies, up and down; without regions, at most `delay`.'),
   kilobytesPerSecond: optional(whole(1), 'What each link between validators carries.', 'no limit'),
+  topology: optional(
+    topology,
+    'The only links between validators, from their start to the end of the run. A `line` and a `ring` go by number, and v1 is the hub of a `star`. Validators that a fault adds are part of the graph. Clients reach all validators.',
+    'a full mesh',
+  ),
   regions: optional(
     z.union([z.array(region).min(1), z.record(region, z.array(resident))]),
     'The regions, or each region with its parties. A validator that is not named goes to the region with the fewest.',
@@ -110,6 +126,18 @@ const network = z.strictObject({
     .describe(
       "Whether auditors decline a token that they have taken before, as in production. The first paper's do not.",
     ),
+  auditorConfig: optional(
+    auditorConfig,
+    "[Settings](settings.md#auditor) of all auditors, as in their config.json: `withholding` (the paper's ρ), `early.share`, `trust.rounding`, `groupCommit`, `requireAccount` and `limits.banks`.",
+  ),
+  genesis: optional(
+    genesis,
+    '[Settings](settings.md#genesis) of genesis, as in genesis.json: `timing.idleMs`, `timing.driftMs`, `limits.proposalRecords` and `limits.clientRecords`, which is by default 256 or the limit of a block if that is lower.',
+  ),
+  variant: optional(
+    z.union(ownFile),
+    'A [variant of the consensus rules](../researching/adversaries.md#a-variant-of-the-rules), which all validators run.',
+  ),
   byzantine: z
     .record(named(/^v\d+$/, 'a validator, such as v4'), z.union([adversary, misbehaviour]))
     .prefault({})
@@ -158,9 +186,14 @@ const load = z.strictObject({
   // The default is longer than a service takes to restart.
   deadline: duration.prefault('20s').describe('How long a payment may be presented.'),
   blockSize: whole(1, 1_024).default(20).describe('W0, the block size that auditors give a new user.'),
+  userLimit: optional(
+    whole(1),
+    "The auditors' `limits.user`, in minor units. With 1, every payment waits for its verdict.",
+    'the value of W0 tokens',
+  ),
   trustModel: optional(
-    z.enum(Object.keys(trustModels) as [TrustModel, ...TrustModel[]]),
-    "How a user's block size W falls with its invalid tokens.",
+    z.union([z.enum(Object.keys(trustModels) as [TrustModel, ...TrustModel[]]), ...ownFile]),
+    "How a user's block size W falls with its invalid tokens. A simulation also takes [a function of your own](../researching/simulations.md#a-trust-function-of-your-own).",
     '`neutral`',
   ),
   cheaters: optional(
@@ -168,6 +201,10 @@ const load = z.strictObject({
     'The share of users who cheat as in the first paper: they buy as often as the others, but spend tokens again.',
   ),
   q: optional(share, 'The probability that each token of a cheater is one that it has spent before.', '`0.2`'),
+  cheat: optional(
+    z.union(ownFile),
+    '[A cheat of your own](../researching/simulations.md#a-cheat-of-your-own), which chooses how the `cheaters` pay.',
+  ),
   cheats: cheats
     .prefault({})
     .describe(
@@ -264,6 +301,10 @@ export type ExperimentFile = z.input<typeof manifestSchema>
 
 /** A validated experiment, with defaults filled in. */
 export type Manifest = z.infer<typeof manifestSchema>
+
+/** Returns the model that auditors' configs and records name. In a simulation, a file of the user's own replaces it. */
+export const namedModelOf = ({ load: { trustModel } }: Manifest): TrustModel =>
+  typeof trustModel === 'string' ? trustModel : 'neutral'
 
 /** Returns the auditors that are no members until a fault has them join. */
 export const newcomersOf = ({ faults }: Manifest): string[] =>

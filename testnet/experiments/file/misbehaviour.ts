@@ -1,6 +1,7 @@
 // Normalizes an adversary's entry in an experiment file, which is either a name or a mapping.
+
+import type { OwnSettings } from '../../../cli/own-code/load.ts'
 import { type AdversaryName, isAdversaryName } from '../../../consensus/adversaries/index.ts'
-import type { AdversaryOptions } from '../../network/byzantine/custom.ts'
 import type { Manifest } from './manifest.ts'
 import { timeText } from './schema.ts'
 
@@ -11,7 +12,7 @@ interface Misbehaviour {
   /** Milliseconds after the beginning of the fault phase; undefined if it misbehaves from the start. */
   readonly from: number | undefined
   /** The entry's other keys, which are passed to the adversary. */
-  readonly options: AdversaryOptions
+  readonly options: OwnSettings
 }
 
 export function misbehaviourOf(entry: Manifest['network']['byzantine'][string]): Misbehaviour {

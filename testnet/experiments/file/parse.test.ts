@@ -107,8 +107,8 @@ expect: {verdicts: {01: 3, 11: 4}}
       'keys that are like none',
       'network: {peers: 4, x: 1}',
       [
-        '1:11 network.peers: is no key that is known here (one of scope, validators, banks, auditors, rules, timeout, delay, jitter, kilobytesPerSecond, regions, roundTrips, bandwidth, processors, syncTime, tokenLife, paymentTime, bytesPerDay, declineSpent, byzantine)',
-        '1:21 network.x: is no key that is known here (one of scope, validators, banks, auditors, rules, timeout, delay, jitter, kilobytesPerSecond, regions, roundTrips, bandwidth, processors, syncTime, tokenLife, paymentTime, bytesPerDay, declineSpent, byzantine)',
+        '1:11 network.peers: is no key that is known here (one of scope, validators, banks, auditors, rules, timeout, delay, jitter, kilobytesPerSecond, topology, regions, roundTrips, bandwidth, processors, syncTime, tokenLife, paymentTime, bytesPerDay, declineSpent, auditorConfig, genesis, variant, byzantine)',
+        '1:21 network.x: is no key that is known here (one of scope, validators, banks, auditors, rules, timeout, delay, jitter, kilobytesPerSecond, topology, regions, roundTrips, bandwidth, processors, syncTime, tokenLife, paymentTime, bytesPerDay, declineSpent, auditorConfig, genesis, variant, byzantine)',
       ],
     ],
     [
@@ -256,11 +256,6 @@ expect: {verdicts: {01: 3, 11: 4}}
       ],
     ],
     [
-      'a short fault that would end a long one',
-      'faults:\n  - diskFull: {nodes: v1}\n  - {at: 1s, for: 1s, diskFull: {nodes: leader}}',
-      [expect.stringContaining('faults[1]: comes while the same disk is still full')],
-    ],
-    [
       'a validator on two sides',
       'faults:\n  - partition: {groups: [[v1, v2], [v2, v3]]}\n  - cut: {from: v1, to: [v1, v2]}',
       [
@@ -343,17 +338,9 @@ expect: {verdicts: {01: 3, 11: 4}}
       ],
     ],
     [
-      'a clock with two faults at once, and a stall that nobody could see',
+      'a stall that nobody could see, but not of a clock with two faults at once',
       'load: {probes: 0}\nexpect: {stalls: true}\nfaults:\n  - {every: 2s, clockJump: {nodes: v1, by: +1s}}',
-      [
-        '2:18 expect.stalls: needs probes (leave out "probes: 0")',
-        '4:5 faults[0]: comes while the same clock is still wrong (end the earlier fault first; a jump lasts)',
-      ],
-    ],
-    [
-      'a clock with two faults under different names',
-      'faults:\n  - clockJump: {nodes: validators, by: +1s}\n  - clockJump: {nodes: v1, by: +1s}',
-      ['3:5 faults[1]: comes while the same clock is still wrong (end the earlier fault first; a jump lasts)'],
+      ['2:18 expect.stalls: needs probes (leave out "probes: 0")'],
     ],
     [
       'a till that would keep its channels',
@@ -401,6 +388,7 @@ test('an experiment written as a file reads as the same experiment', () => {
     cut: '{from: v1, to: [v2, v3]}',
     partition: '{groups: [[v1], [v2, v3]]}',
     bridge: '{via: v1, sides: [[v2], [v3, v4]]}',
+    topology: '{graph: [[v1, v2], [v2, v3]]}',
     followLeader: '{every: 90s}',
     littleHeap: '{nodes: all, megabytes: 64}',
     noDescriptors: '{nodes: bank, limit: 64}',

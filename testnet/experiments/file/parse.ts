@@ -16,7 +16,7 @@ import {
   parseDocument,
   visit,
 } from 'yaml'
-import { sum } from '../../../node/common/runtime/lists.ts'
+import { sum } from '../../../node/platform/runtime/lists.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { translate } from './aliases.ts'
 import { type Flaw, flawsOf } from './explain.ts'

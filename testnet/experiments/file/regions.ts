@@ -1,7 +1,7 @@
 // The regions of an experiment: who is where, and the checks of these keys that the schema cannot make.
-import { dealOut, type Geography, roundTripMs, travelMs } from '../../network/relay/geography.ts'
-import { shippedRegions } from '../../network/relay/round-trips.ts'
-import { directionsOf } from '../../network/relay/rules.ts'
+import { dealOut, type Geography, roundTripMs, travelMs } from '../../network/fault-proxy/geography.ts'
+import { shippedRegions } from '../../network/fault-proxy/round-trips.ts'
+import { directionsOf } from '../../network/fault-proxy/rules.ts'
 import type { Flaw } from './explain.ts'
 import type { Manifest } from './manifest.ts'
 import { meant } from './nearest.ts'

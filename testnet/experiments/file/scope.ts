@@ -6,7 +6,7 @@ import { placedParties } from './regions.ts'
 /** The faults that need nothing but validators and their links. */
 export const consensusActions = [
   ...['delay', 'throttle', 'loss', 'reset', 'halfOpen', 'flap'],
-  ...['cut', 'partition', 'isolate', 'bridge', 'followLeader'],
+  ...['cut', 'partition', 'isolate', 'bridge', 'topology', 'followLeader'],
   ...['kill', 'killAtBoundary', 'pause', 'restart', 'slowCpu', 'powerLoss'],
   ...['clockSkew', 'clockJump', 'clockDrift'],
 ] as const satisfies readonly ActionName[]
@@ -20,11 +20,13 @@ export const hasProbes = (manifest: Manifest): boolean => manifest.load.probes >
 
 /** Keys that ask something of banks, auditors, vendors or users. The other keys of `load` only shape purchases. */
 export const partiesKeys = {
-  network: ['banks', 'auditors', 'rules', 'tokenLife', 'paymentTime', 'bytesPerDay', 'declineSpent'],
+  network: ['banks', 'auditors', 'rules', 'tokenLife', 'paymentTime', 'bytesPerDay', 'declineSpent', 'auditorConfig'],
   load: [
+    'userLimit',
     'trustModel',
     'cheaters',
     'q',
+    'cheat',
     'cheats',
     'forgeries',
     'returns',

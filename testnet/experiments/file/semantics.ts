@@ -1,17 +1,19 @@
 // Checks what the schema cannot: unknown process names, faults outside the fault phase, more adversaries than the
 // validators tolerate, and shares that add up to more than 1.
-import { channelLimits } from '../../../node/common/channel/limits.ts'
-import { sum } from '../../../node/common/runtime/lists.ts'
+import { channelLimits } from '../../../node/extensions/channels/limits.ts'
+import { sum } from '../../../node/platform/runtime/lists.ts'
 import { faultsTolerated } from '../../../proto/chain.ts'
 import { limits } from '../../../proto/limits.ts'
 import { lockSuite } from '../../../proto/locks/suites.ts'
-import { clippedJitterIn, idleIn, overlapsIn } from './effects.ts'
+import { clippedJitterIn, idleIn } from './effects.ts'
 import type { Flaw } from './explain.ts'
 import { type Fault, type Manifest, newcomersOf } from './manifest.ts'
 import { misbehaviourOf } from './misbehaviour.ts'
+import { auditorSettingsOf, genesisSettingsOf, refusedBy } from './passed-on.ts'
 import { regionsIn } from './regions.ts'
 import { type Path, timeText } from './schema.ts'
 import { beyondScope, isConsensusAlone } from './scope.ts'
+import { topologiesIn } from './topology.ts'
 import { archivesIn, changesIn, nodesOf } from './validators.ts'
 
 interface Named {
@@ -33,6 +35,7 @@ function namesIn(value: unknown, path: Path): Named[] {
 
 function namedBy(fault: Fault, at: number): Named[] {
   const path = ['faults', at, fault.action]
+  if (fault.action === 'topology') return []
   if ('party' in fault && fault.party !== 'users') return [{ path: [...path, 'party'], names: [fault.party] }]
   if (fault.action === 'restore') return [...namesIn(fault, path), { path: [...path, 'from'], names: [fault.from] }]
   if (!('member' in fault)) return namesIn(fault, path)
@@ -225,9 +228,11 @@ function cheatsOf({ network, load }: Manifest): Flaw[] {
 }
 
 /** Refuses a share of cheaters that the users cannot make up, because charts would show it as if they did. */
-function cheatersOf({ load: { users, cheaters, q } }: Manifest): Flaw[] {
+function cheatersOf({ load: { users, cheaters, q, cheat } }: Manifest): Flaw[] {
   if (cheaters === undefined)
-    return q === undefined ? [] : [{ path: ['load', 'q'], message: 'needs cheaters', hint: 'write "cheaters: 0.5"' }]
+    return Object.entries({ q, cheat }).flatMap(([key, value]) =>
+      value === undefined ? [] : { path: ['load', key], message: 'needs cheaters', hint: 'write "cheaters: 0.5"' },
+    )
   // Allow for rounding, as in 0.33 of 6 users.
   if (Math.abs(Math.round(cheaters * users) / users - cheaters) < 0.005) return []
   const hint = `write a multiple of 1/${users}, such as ${(Math.ceil(cheaters * users) / users).toFixed(2)}, or change load.users`
@@ -308,8 +313,11 @@ export function checkManifest(manifest: Manifest): Flaw[] {
   })
   return [
     ...timingOf(manifest),
+    ...refusedBy(() => auditorSettingsOf(manifest.network.auditorConfig)),
+    ...refusedBy(() => genesisSettingsOf(manifest.network.genesis)),
     ...clippedJitterIn(manifest),
     ...regionsIn(manifest, known),
+    ...topologiesIn(manifest),
     ...adversariesOf(manifest),
     ...misbehavioursOf(manifest),
     ...cheatsOf(manifest),
@@ -318,7 +326,6 @@ export function checkManifest(manifest: Manifest): Flaw[] {
     ...channelsOf(manifest),
     ...faults,
     ...(faults.length === 0 ? [...changesIn(manifest), ...archivesIn(manifest)] : []),
-    ...(faults.length === 0 ? overlapsIn(manifest) : []),
     ...unprobedIn(manifest),
   ]
 }

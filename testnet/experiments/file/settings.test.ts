@@ -12,6 +12,9 @@ describe('parameterPath', () => {
     ['timeout', ['network', 'timeout']],
     ['rate', ['load', 'rate']],
     ['doubleSpend', ['load', 'cheats', 'doubleSpend']],
+    ['withholding', ['network', 'auditorConfig', 'withholding']],
+    ['early.share', ['network', 'auditorConfig', 'early', 'share']],
+    ['idleMs', ['network', 'genesis', 'timing', 'idleMs']],
     ['settle', ['phases', 'settle']],
     ['faults', ['phases', 'faults']],
     ['network.delay', ['network', 'delay']],
@@ -26,6 +29,7 @@ describe('parameterPath', () => {
 
   it.each([
     ['validator', 'did you mean validators?'],
+    ['early', 'did you mean early.share?'],
     ['network', expect.stringMatching(/^one of scope, validators, .*twoVendors, warmUp/)],
     ['network.byzantine', expect.stringMatching(/^one of /)],
     ['faults[0].delay', expect.stringMatching(/^one of /)],
@@ -93,6 +97,17 @@ describe('withSettings', () => {
     expect(failing('faults[0].loss.rate=1')).toMatchObject({ code: 'usage' })
   })
 
+  it.each([
+    ['withholding=10001', 'network.auditorConfig.withholding: must be a whole number from 0 to 10000'],
+    ['early.share=0', 'network.auditorConfig.early.share: must be a whole number from 1 to 10000'],
+    ['limits.banks.bank=1.5', 'network.auditorConfig.limits.banks.bank: must be whole minor units'],
+    ['idleMs=0', 'network.genesis.timing.idleMs: must be a whole number from 1 to'],
+    ['clientRecords=513', 'network.genesis.limits.clientRecords: must be a whole number from 1 to 512'],
+    ['trust.w0=5', 'is no value of an experiment'],
+  ])('refuses %s', (setting, message) => {
+    expect(() => set(setting)).toThrow(message)
+  })
+
   it.each(['validators', 'validators=', '=4'])('takes no "%s"', text => {
     expect(() => readSetting(text)).toThrow(expect.objectContaining({ code: 'usage' }))
   })
@@ -124,4 +139,11 @@ it('changes one value of what a merge key brings in, and keeps the others', () =
     { at: 1_000, by: 10, jitter: 5 },
     { at: 4_000, by: 70, jitter: 5 },
   ])
+})
+
+it('takes anchors from keys that begin with x-, and changes one use of an anchor', () => {
+  const text = 'name: a\ntitle: a\nx-slow: &slow {by: 10ms}\nfaults: [{for: 1s, delay: *slow}, {at: 4s, delay: *slow}]'
+  const experiment = { manifest: parseManifest(text, 'a.yaml'), text, file: 'a.yaml', reference: 'a.yaml' }
+  const { faults } = withSettings(experiment, [readSetting('faults[1].delay.by=70ms')]).manifest
+  expect(faults).toMatchObject([{ by: 10 }, { by: 70 }])
 })

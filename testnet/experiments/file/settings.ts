@@ -1,5 +1,6 @@
 // Values of an experiment set from the command line: by their path in the file, or by a short name if only one place has it.
 import { Document, isScalar, parseDocument } from 'yaml'
+import { scalarOf } from '../../../cli/own-code/load.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import type { Experiment } from '../library.ts'
 import { keysAsWritten } from './aliases.ts'
@@ -14,22 +15,26 @@ export interface Setting {
 }
 
 /** The sections in which a short name is looked up, in order. */
-const homes: readonly Path[] = [['network'], ['load'], ['load', 'cheats'], ['phases']]
+const homes: readonly Path[] = [
+  ...['network', 'load', 'load.cheats', 'phases'],
+  ...['network.auditorConfig', 'network.genesis.timing', 'network.genesis.limits'],
+].map(home => home.split('.'))
 
 const shortNames = (): string[] =>
   homes.flatMap(home => keysAt(home).filter(key => isScalarAt([...home, key]))).map(String)
 
-/** Returns whether a path names an adversary's option. The schema does not list those of custom adversaries. */
-const isOfAdversary = (path: Path): boolean => path.length === 4 && path[0] === 'network' && path[1] === 'byzantine'
+/** Returns whether a path names a key beside `file`. The schema does not list the settings of the user's own files. */
+const isOwnSetting = (path: Path): boolean => keysAt(path.slice(0, -1)).includes('file')
 
 /** The path that a name stands for: `validators`, `network.delay`, `faults[0].delay.by`. Throws `usage`. */
 export function parameterPath(name: string): Path {
   const written = name.split(/\.|\[|\]\.?/).filter(part => part !== '')
   const path = written.map((part, at) => (/^\d+$/.test(part) && written[at - 1] !== 'verdicts' ? Number(part) : part))
-  if (isScalarAt(path) || isOfAdversary(path)) return path
-  const home = homes.find(one => path.length === 1 && keysAt(one).includes(name) && isScalarAt([...one, name]))
-  if (home) return [...home, name]
-  const close = nearest(name, shortNames())
+  const full = homes.map(home => [...home, ...path])
+  const found = [path, ...full].find(one => isScalarAt(one) || isOwnSetting(one))
+  if (found) return found
+  const inner = full.flatMap(keysAt).map(key => `${name}.${key}`)
+  const close = inner.join(' or ') || nearest(name, shortNames())
   throw new MupibError('usage', `"${name}" is no value of an experiment`, {
     hint:
       close === undefined
@@ -46,18 +51,13 @@ export function readSetting(text: string): Setting {
   return { path: parameterPath(text.slice(0, at)), value: text.slice(at + 1) }
 }
 
-function scalarOf(text: string): string | number | boolean {
-  if (text === 'true' || text === 'false') return text === 'true'
-  return /^-?\d+(\.\d+)?$/.test(text) ? Number(text) : text
-}
-
 /**
- * Parses a file for editing. YAML merge keys are expanded first, because setting a nested value beside one would
- * override the whole merged mapping.
+ * Parses a file for editing. Aliases are expanded first, because a nested value cannot be set through one, and setting
+ * it beside a merge key would override the whole merged mapping.
  */
 function editable(text: string): Document {
   const document = parseDocument(text, { stringKeys: true, merge: true })
-  return /<<\s*:/.test(text) ? new Document(document.toJS(), { aliasDuplicateObjects: false }) : document
+  return /<<\s*:|[\s[,]\*\S/.test(text) ? new Document(document.toJS(), { aliasDuplicateObjects: false }) : document
 }
 
 /**
@@ -73,9 +73,9 @@ export function withSettings(experiment: Experiment, settings: readonly Setting[
       throw new MupibError('usage', `${experiment.reference} has no ${pathText(fault)}`, {
         hint: `it has ${experiment.manifest.faults.map(({ action }, at) => `faults[${at}].${action}`).join(', ') || 'no faults'}`,
       })
-    if (isOfAdversary(path) && !isScalarAt(path) && !document.hasIn(path))
+    if (isOwnSetting(path) && !isScalarAt(path) && !document.hasIn(path))
       throw new MupibError('usage', `${experiment.reference} has no ${pathText(path)}`, {
-        hint: 'a setting of an adversary can be changed only if the file has it',
+        hint: 'a setting of your own code can be changed only if the experiment has it',
       })
     const depth = path.findIndex((_, at) => isScalar(document.getIn(path.slice(0, at), true)))
     if (depth >= 0)

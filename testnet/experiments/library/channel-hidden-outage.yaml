@@ -14,4 +14,5 @@ faults:
   - { at: 0s, for: 14s, kill: { nodes: v1 } }
 expect:
   broken: [F1]
+  stalls: true
   channels: { served: 30 }

@@ -5,9 +5,9 @@ import { sealNote } from '../../../node/bank/notes/note.ts'
 import { signTokens, tokensOf } from '../../../node/bank/tokens/issuer.ts'
 import { orderBytes } from '../../../node/bank/tokens/rules.ts'
 import { sealOrders } from '../../../node/bank/tokens/sealed-orders.ts'
-import { Mutex } from '../../../node/common/runtime/mutex.ts'
-import { atMost } from '../../../node/common/runtime/timers.ts'
 import { layOutTokens } from '../../../node/ledger/form.ts'
+import { Mutex } from '../../../node/platform/runtime/mutex.ts'
+import { atMost } from '../../../node/platform/runtime/timers.ts'
 import { toHex } from '../../../proto/bytes.ts'
 import { type ChannelClaim, signClose } from '../../../proto/channel/claims.ts'
 import { paywordAnchor, paywordStep } from '../../../proto/channel/payword.ts'
@@ -18,14 +18,14 @@ import { returnTo } from '../../../proto/payment/payment.ts'
 import { type Publication, type SignedRecord, signRecord, unnumbered } from '../../../proto/records.ts'
 import type { LooseToken } from '../../../proto/token.ts'
 import type { GenesisClient } from '../../load/genesis-client.ts'
-import type { Market, Operator } from '../../load/market.ts'
+import type { NetworkClient, Operator } from '../../load/network-client.ts'
 import { Purse } from '../../load/purse.ts'
 import type { SeededRandom } from '../../shared/random.ts'
 import type { bankTricks } from '../file/actions.ts'
 import { type Bystander, keyOf, savings } from './bystanders.ts'
 
 export interface BankThief extends GenesisClient {
-  readonly market: Market
+  readonly networkClient: NetworkClient
   /** Calls the bank with the stolen key. */
   readonly call: Operator
   readonly submit: (record: SignedRecord) => Promise<unknown>
@@ -43,14 +43,14 @@ const dayMs = 86_400_000
 /** A bank that is cut off from the ledger books at once, but does not confirm. So the thief waits only this long. */
 const confirmationMs = 100
 
-function drawKey({ market, random }: BankThief, names: readonly (Bystander | 'madeUp')[]): SigningKey {
+function drawKey({ networkClient, random }: BankThief, names: readonly (Bystander | 'madeUp')[]): SigningKey {
   const name = random.pick(names)
-  return name === 'madeUp' ? signingKeyFromSeed(randomSeed()) : keyOf(market, name)
+  return name === 'madeUp' ? signingKeyFromSeed(randomSeed()) : keyOf(networkClient, name)
 }
 
 /** Less than a bystander has, more than that, or a fortune; in minor units. */
-const drawAmount = ({ market, random }: BankThief): bigint =>
-  BigInt(random.pick([1, savings / 2, savings + 1, 1e9])) * market.tokenValue
+const drawAmount = ({ networkClient, random }: BankThief): bigint =>
+  BigInt(random.pick([1, savings / 2, savings + 1, 1e9])) * networkClient.tokenValue
 
 const book = ({ call, random }: BankThief, route: string, account: string, amount: bigint | string) =>
   atMost(confirmationMs, call('POST', route, { account, amount, reference: `${thiefsReference} ${random.uint32()}` }))
@@ -79,11 +79,11 @@ async function nextHeading({ ledger, heading }: BankThief, kind: 'publication' |
  * a lost store.
  */
 async function publish(thief: BankThief, { publicKey: holder }: SigningKey): Promise<LooseToken[]> {
-  const { key, market, random, settlementMs } = thief
+  const { key, networkClient, random, settlementMs } = thief
   const heading = await nextHeading(thief, 'publication')
   const issuedAt = Date.now()
   const payBy = issuedAt + dayMs
-  const terms = { ...heading, value: market.tokenValue, issuedAt, payBy, expiry: payBy + settlementMs }
+  const terms = { ...heading, value: networkClient.tokenValue, issuedAt, payBy, expiry: payBy + settlementMs }
   const shares = [{ holder, order: toHex(randomBytes(orderBytes)), start: 0, count: random.between(1, 3) }]
   const { hashes, signatures } = await signTokens({ sequences: new Mutex() }, terms, shares, key)
   const sealed = random.fraction() < 0.8 && { sealedOrders: sealOrders(shares, hashes, key) }
@@ -94,14 +94,19 @@ async function publish(thief: BankThief, { publicKey: holder }: SigningKey): Pro
 
 /** Publishes the note of a deposit. Its reference is not the thief's usual one, so the operator does not undo it. */
 async function forgeNote(thief: BankThief): Promise<void> {
-  const { key, market, settlementMs } = thief
+  const { key, networkClient, settlementMs } = thief
   const to = toHex(drawKey(thief, ['mule', 'heir']).publicKey)
   const { hashes, sealedOrders } = sealNote(
     [{ kind: 'deposit', time: Date.now(), reference: 'forged', amount: '1000', from: 'cash', to }],
     key,
   )
   const now = Date.now()
-  const terms = { value: market.tokenValue, issuedAt: now, payBy: now + dayMs, expiry: now + dayMs + settlementMs }
+  const terms = {
+    value: networkClient.tokenValue,
+    issuedAt: now,
+    payBy: now + dayMs,
+    expiry: now + dayMs + settlementMs,
+  }
   const heading = await nextHeading(thief, 'publication')
   await thief.submit(signRecord<Publication>({ kind: 'publication', ...heading, ...terms, hashes, sealedOrders }, key))
 }

@@ -2,13 +2,13 @@
 // theft can change their balances.
 import * as fs from 'node:fs'
 import * as path from 'node:path'
-import * as authority from '../../../cli/authority/authority.ts'
-import { readIdentity } from '../../../node/common/runtime/network-files.ts'
+import * as authority from '../../../node/authority/authority.ts'
+import { FullWallet } from '../../../node/extensions/wallet.ts'
+import { readIdentity } from '../../../node/platform/runtime/network-files.ts'
 import { openWalletHome } from '../../../node/wallet/home.ts'
-import { WalletCore } from '../../../node/wallet/wallet.ts'
 import { toHex } from '../../../proto/bytes.ts'
 import type { SigningKey } from '../../../proto/crypto/keys.ts'
-import { createOutsider, type Market, openUser, statementAt } from '../../load/market.ts'
+import { createOutsider, type NetworkClient, openUser, statementAt } from '../../load/network-client.ts'
 import { openAccounts } from '../../network/accounts.ts'
 import type { Seen } from '../history.ts'
 
@@ -31,15 +31,15 @@ export type Bystander = keyof typeof folders
 /** What each has at each bank, in tokens. */
 export const savings = 20
 
-export const keyOf = ({ files }: Market, name: Bystander): SigningKey =>
+export const keyOf = ({ files }: NetworkClient, name: Bystander): SigningKey =>
   readIdentity(path.join(files.dir, folders[name], 'key.json')).key
 
 /** Gives them certificates, accounts and money. Throws if a bank or the ledger is away. */
-export async function openBystanders(market: Market): Promise<void> {
-  const { files, banks, tokenValue } = market
+export async function openBystanders(networkClient: NetworkClient): Promise<void> {
+  const { files, banks, tokenValue } = networkClient
   const amount = BigInt(savings) * tokenValue
   const asking = { dir: files.dir, limitMs: 30_000, progress: () => {} }
-  for (const name of ['heir', 'saver', 'revoked', 'mule']) await openUser(market, name, amount)
+  for (const name of ['heir', 'saver', 'revoked', 'mule']) await openUser(networkClient, name, amount)
   await authority.revoke(asking, 'revoked', 'key lost')
   const out = path.join(files.dir, folders.heir)
   await authority.issue(asking, 'heir', { role: 'user', out, days: 30 })
@@ -54,13 +54,13 @@ export async function openBystanders(market: Market): Promise<void> {
 }
 
 async function withWallet(
-  { files }: Market,
+  { files }: NetworkClient,
   name: Bystander,
   bank: string,
-  work: (wallet: WalletCore) => Promise<unknown>,
+  work: (wallet: FullWallet) => Promise<unknown>,
 ): Promise<void> {
   const home = openWalletHome(path.join(files.dir, folders[name]))
-  const wallet = await WalletCore.open({ home: { ...home, own: { ...home.own, bank } } })
+  const wallet = await FullWallet.open({ home: { ...home, own: { ...home.own, bank } } })
   await work(wallet).finally(() => wallet.close())
 }
 
@@ -68,17 +68,21 @@ async function withWallet(
  * Reports how the theft has changed each bystander's balance. Throws if the bank is down, or does not let the heir
  * spend its money.
  */
-export async function readBystanders(market: Market, bank: string, see: (seen: Seen) => void): Promise<void> {
-  const call = market.banks.get(bank)!
-  const accountOf = (name: Bystander): string => toHex(keyOf(market, name).publicKey)
-  await withWallet(market, 'saver', bank, async wallet => {
+export async function readBystanders(
+  networkClient: NetworkClient,
+  bank: string,
+  see: (seen: Seen) => void,
+): Promise<void> {
+  const call = networkClient.banks.get(bank)!
+  const accountOf = (name: Bystander): string => toHex(keyOf(networkClient, name).publicKey)
+  await withWallet(networkClient, 'saver', bank, async wallet => {
     await wallet.adoptUnordered()
     await wallet.recover()
     await wallet.returnUnchecked()
   })
   // The mule and the fence are counted together, because they may have paid each other.
   for (const names of [['heir'], ['saver'], ['revoked'], ['shop'], ['mule', 'fence']] as const) {
-    let gain = -BigInt(names.length * savings) * market.tokenValue
+    let gain = -BigInt(names.length * savings) * networkClient.tokenValue
     for (const name of names) gain += BigInt((await statementAt(call, accountOf(name))).account.balance)
     const { findings } = await call<{ findings: unknown[] }>('GET', `/reputation/${accountOf(names[0])}`)
     see({
@@ -89,7 +93,7 @@ export async function readBystanders(market: Market, bank: string, see: (seen: S
       findings: findings.length,
     })
   }
-  await withWallet(market, 'heir', bank, async wallet => {
+  await withWallet(networkClient, 'heir', bank, async wallet => {
     await wallet.withdraw(savings)
     await wallet.returnTokens(savings, true)
   })

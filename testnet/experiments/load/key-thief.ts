@@ -1,10 +1,10 @@
 // A thief with the key of a bank or an auditor. It signs records in the owner's name, which use up the owner's sequence
 // numbers.
 
-import { connectLedger } from '../../../node/common/ledger-client/client.ts'
-import { readCertificateFile } from '../../../node/common/party/party-home.ts'
-import { unlessAborted } from '../../../node/common/runtime/interrupt.ts'
-import { readGenesis, readIdentity } from '../../../node/common/runtime/network-files.ts'
+import { connectLedger } from '../../../node/party/ledger-client/client.ts'
+import { readCertificateFile } from '../../../node/party/party-home.ts'
+import { unlessAborted } from '../../../node/platform/runtime/interrupt.ts'
+import { readGenesis, readIdentity } from '../../../node/platform/runtime/network-files.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import { signatureBytes } from '../../../proto/crypto/keys.ts'
 import { type Genesis, genesisHash } from '../../../proto/genesis.ts'
@@ -12,8 +12,8 @@ import type { PresentedPayment } from '../../../proto/payment/payment.ts'
 import type { SignedRecord } from '../../../proto/records.ts'
 import type { Accomplice } from '../../load/accomplice.ts'
 import type { Baiter } from '../../load/baiter.ts'
-import { type GenesisClient, signBlock } from '../../load/genesis-client.ts'
-import type { Market } from '../../load/market.ts'
+import { type GenesisClient, signBlock, submitInBatch } from '../../load/genesis-client.ts'
+import type { NetworkClient } from '../../load/network-client.ts'
 import { unlessBug } from '../../load/shopper.ts'
 import type { WalletShopper } from '../../load/wallet-shopper.ts'
 import { bankOperator } from '../../network/accounts.ts'
@@ -70,7 +70,9 @@ function submit({ ledger }: GenesisClient, { onRecord }: KeyTheft, record: Signe
 
 async function putInBlock(thief: GenesisClient, theft: KeyTheft, payment: PresentedPayment): Promise<void> {
   const last = await thief.ledger.sequenceHead('tokenBlock', payment.holder)
-  await submit(thief, theft, signBlock(thief, payment, last, { w0: 100, pending: theft.random.fraction() < 0.5 }))
+  const block = signBlock(thief, payment, last, { w0: 100, pending: theft.random.fraction() < 0.5 })
+  theft.onRecord(block.digest)
+  await (last.number % 2 === 0 ? submitInBatch(thief, block) : thief.ledger.submit(block))
 }
 
 async function layBait(thief: GenesisClient, theft: KeyTheft): Promise<void> {
@@ -101,14 +103,19 @@ async function signBlocks(thief: GenesisClient, theft: KeyTheft, user: WalletSho
  * Repeats all tricks concurrently, with random pauses. The order matters, because the thief's first record may stop the
  * bank.
  */
-async function defraud(client: GenesisClient, theft: KeyTheft, market: Market, { timing }: Genesis): Promise<void> {
+async function defraud(
+  client: GenesisClient,
+  theft: KeyTheft,
+  networkClient: NetworkClient,
+  { timing }: Genesis,
+): Promise<void> {
   const { owner, random, signal } = theft
   const thief: BankThief = {
     ...client,
-    market,
+    networkClient,
     random,
     settlementMs: timing.settlementMs,
-    call: bankOperator(market.files, owner),
+    call: bankOperator(networkClient.files, owner),
     submit: record => submit(client, theft, record),
   }
   const play = async (fraud: (thief: BankThief) => Promise<unknown>): Promise<void> => {
@@ -122,8 +129,8 @@ async function defraud(client: GenesisClient, theft: KeyTheft, market: Market, {
 }
 
 /** Uses the key until the signal aborts. Throws only for bugs. */
-export async function useStolenKey(market: Market, theft: KeyTheft): Promise<void> {
-  const { genesisFile, peersFile } = market.files
+export async function useStolenKey(networkClient: NetworkClient, theft: KeyTheft): Promise<void> {
+  const { genesisFile, peersFile } = networkClient.files
   const { owner, users, signal } = theft
   const { seed, key } = readIdentity(owner.keyFile)
   const genesis = readGenesis(genesisFile)
@@ -134,7 +141,7 @@ export async function useStolenKey(market: Market, theft: KeyTheft): Promise<voi
   const thief = { name: owner.name, key, heading, ledger: await connectLedger({ genesis, seed, peersFile }) }
   const work =
     owner.kind === 'bank'
-      ? [defraud(thief, theft, market, genesis)]
+      ? [defraud(thief, theft, networkClient, genesis)]
       : [...users.map(user => signBlocks(thief, theft, user)), layBait(thief, theft)]
   try {
     await unlessAborted(signal, Promise.all(work))

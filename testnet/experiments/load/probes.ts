@@ -1,19 +1,19 @@
 // Probes: clients that submit a few token blocks per second directly to the ledger. They detect stalls, record what the
 // ledger answers, and test its rules for tokens: some blocks double-spend through other validators at the same moment,
 // others are submitted again after their answer. Every call and its result is reported. A call without an answer in time
-// counts as unknown and is repeated with the same bytes.
+// counts as unknown and is repeated with the same bytes. Every second block first travels in a batch, and alone if it is repeated.
 import * as path from 'node:path'
-import type { VerifiedAnswer } from '../../../node/common/ledger-client/types.ts'
-import { readJson, writeAtomic } from '../../../node/common/runtime/files.ts'
-import { atMost } from '../../../node/common/runtime/timers.ts'
+import type { VerifiedAnswer } from '../../../node/party/ledger-client/types.ts'
+import { readJson, writeAtomic } from '../../../node/platform/runtime/files.ts'
+import { atMost } from '../../../node/platform/runtime/timers.ts'
 import { Writer } from '../../../proto/bytes.ts'
 import { digestOf, sha256, zeroDigest } from '../../../proto/crypto/hash.ts'
 import { MupibError } from '../../../proto/errors.ts'
-import type { SignedRecord } from '../../../proto/records.ts'
+import type { SignedRecord, TokenBlock } from '../../../proto/records.ts'
 import type { LooseToken } from '../../../proto/token.ts'
 import { CheatingShopper } from '../../load/cheating-shopper.ts'
-import { type GenesisClient, openGenesisClient, signBlock } from '../../load/genesis-client.ts'
-import { type Market, openUser } from '../../load/market.ts'
+import { type GenesisClient, openGenesisClient, signBlock, submitInBatch } from '../../load/genesis-client.ts'
+import { type NetworkClient, openUser } from '../../load/network-client.ts'
 import { serialOf } from '../../load/shopper.ts'
 import type { NetworkFiles } from '../../network/folders.ts'
 import { SeededRandom } from '../../shared/random.ts'
@@ -60,7 +60,7 @@ export function answerDigest(leaf: Uint8Array, transactions: readonly Uint8Array
 }
 
 interface Made {
-  readonly record: SignedRecord
+  readonly record: SignedRecord<TokenBlock>
   readonly spent: readonly TokenSpent[]
 }
 
@@ -166,13 +166,14 @@ class Sequence {
 
   /** Submits a block until the ledger has decided it. Returns false if it is refused, or if the probes close. */
   async #decided(made: Made): Promise<boolean> {
-    for (;;) {
-      const result = await this.#call(made)
+    // A batch gets even an old answer only after a round of consensus, and the checks expect that of a repeat at once.
+    for (let isBatched = made.record.record.number % 2 === 0; ; isBatched = false) {
+      const result = await this.#call(made, isBatched)
       if (result !== 'unknown' || this.#shared.closing.aborted) return result === 'ok'
     }
   }
 
-  async #call({ record, spent }: Made): Promise<CallResult> {
+  async #call({ record, spent }: Made, isBatched = false): Promise<CallResult> {
     const { see, callLimitMs } = this.#shared
     const { name, ledger } = this.#client
     const call = this.#shared.nextCall()
@@ -187,7 +188,7 @@ class Sequence {
       return result
     }
     try {
-      const answer = await atMost(callLimitMs, ledger.submit(record))
+      const answer = await atMost(callLimitMs, isBatched ? submitInBatch(this.#client, record) : ledger.submit(record))
       if (!answer) return ended('unknown', 'timeout')
       const { refusal } = answer.verdict
       const { recordLeaf, transactionLeaves } = answer.answer
@@ -233,12 +234,12 @@ export class Probes {
   }
 
   /** Creates the holders with their tokens, and connects each client to its own part of the validators. */
-  static async open(market: Market, options: ProbeOptions): Promise<Probes> {
+  static async open(networkClient: NetworkClient, options: ProbeOptions): Promise<Probes> {
     const { rate, tokens, seconds } = options
     if (rate === 0) return new Probes([], [], options)
     const each = Math.ceil((rate * seconds * tokens) / holders)
     const open = async (_: unknown, place: number): Promise<CheatingShopper> => {
-      const home = await openUser(market, `holder-${place + 1}`, BigInt(each) * market.tokenValue)
+      const home = await openUser(networkClient, `holder-${place + 1}`, BigInt(each) * networkClient.tokenValue)
       const holder = await CheatingShopper.open(home, { deadlineMs: 0 })
       await holder.withdraw(each)
       return holder
@@ -248,7 +249,9 @@ export class Probes {
     try {
       for (const [place, name] of probeClients.entries())
         clients.push(
-          await (options.reachesAll ? openGenesisClient(market.files, name) : connectClient(market.files, name, place)),
+          await (options.reachesAll
+            ? openGenesisClient(networkClient.files, name)
+            : connectClient(networkClient.files, name, place)),
         )
       return new Probes(clients, opened, options)
     } catch (error) {

@@ -1,10 +1,10 @@
 // The purchases of an experiment: an open-loop load at the rate of its file, with the cheats that it names.
 
 import { rounded } from '../../../cli/terminal/statistics.ts'
-import { atMost } from '../../../node/common/runtime/timers.ts'
+import { atMost } from '../../../node/platform/runtime/timers.ts'
 import type { CheatingShopper } from '../../load/cheating-shopper.ts'
 import { type CustomerPlan, closeAll, openCustomers } from '../../load/customers.ts'
-import type { Market } from '../../load/market.ts'
+import type { NetworkClient } from '../../load/network-client.ts'
 import { type RefundedSale, Refunder } from '../../load/refunder.ts'
 import { type Customer, shop } from '../../load/shop.ts'
 import type { Outcome, Shopper } from '../../load/shopper.ts'
@@ -16,7 +16,8 @@ import type { Seen } from '../history.ts'
 import { type PlanOptions, planOfNewUser, plansOf } from './purchase-plans.ts'
 import { Thief } from './thief.ts'
 
-export interface PurchaseLoadOptions extends Pick<PlanOptions, 'vendors' | 'newcomers' | 'seconds' | 'seed'> {
+export interface PurchaseLoadOptions
+  extends Pick<PlanOptions, 'vendors' | 'newcomers' | 'seconds' | 'seed' | 'ownCode'> {
   readonly see: (seen: Seen) => void
 }
 
@@ -57,7 +58,7 @@ export async function flushingUntil<T>(
 }
 
 export class PurchaseLoad {
-  readonly #market: Market
+  readonly #networkClient: NetworkClient
   readonly #rates: Manifest['load']
   readonly #options: PlanOptions & PurchaseLoadOptions
   readonly #random: SeededRandom
@@ -69,21 +70,25 @@ export class PurchaseLoad {
   #thief: Thief | undefined
   #swindler: Swindler | undefined
 
-  private constructor(market: Market, rates: Manifest['load'], options: PurchaseLoadOptions) {
-    this.#market = market
+  private constructor(networkClient: NetworkClient, rates: Manifest['load'], options: PurchaseLoadOptions) {
+    this.#networkClient = networkClient
     this.#rates = rates
-    const { banks, auditors, tokenValue } = market
+    const { banks, auditors, tokenValue } = networkClient
     this.#options = { ...options, banks: [...banks.keys()], auditors: [...auditors.keys()], tokenValue }
     this.#random = new SeededRandom(options.seed)
-    this.#refunder = rates.refunds > 0 ? new Refunder(market.files, rates.refunds, options.seed) : undefined
+    this.#refunder = rates.refunds > 0 ? new Refunder(networkClient.files, rates.refunds, options.seed) : undefined
   }
 
   /** Creates the users with their tokens. */
-  static async open(market: Market, rates: Manifest['load'], options: PurchaseLoadOptions): Promise<PurchaseLoad> {
-    const load = new PurchaseLoad(market, rates, options)
-    load.#customers.push(...(await openCustomers(market, plansOf(rates, load.#options), rates.deadline)))
-    if (rates.thefts > 0) load.#thief = await Thief.open(market.files, rates, options.seed)
-    if (rates.swindles > 0) load.#swindler = await Swindler.open(market.files, options.seed)
+  static async open(
+    networkClient: NetworkClient,
+    rates: Manifest['load'],
+    options: PurchaseLoadOptions,
+  ): Promise<PurchaseLoad> {
+    const load = new PurchaseLoad(networkClient, rates, options)
+    load.#customers.push(...(await openCustomers(networkClient, plansOf(rates, load.#options), rates.deadline)))
+    if (rates.thefts > 0) load.#thief = await Thief.open(networkClient.files, rates, options.seed)
+    if (rates.swindles > 0) load.#swindler = await Swindler.open(networkClient.files, options.seed)
     return load
   }
 
@@ -117,14 +122,14 @@ export class PurchaseLoad {
     await this.#add(planOfNewUser(name, auditor, this.#rates, this.#options))
   }
 
-  /** Adds a user who has the money for a few tokens, and buys nothing by itself. Throws if the bank is away. */
-  async addCheat(name: string, auditor: string): Promise<CheatingShopper> {
-    const funds = { tokens: 3, startsEmpty: true, money: 3n * this.#market.tokenValue }
+  /** Adds a user who has the money for so many tokens, and buys nothing by itself. Throws if the bank is away. */
+  async addCheat(name: string, auditor: string, tokens = 3): Promise<CheatingShopper> {
+    const funds = { tokens, startsEmpty: true, money: BigInt(tokens) * this.#networkClient.tokenValue }
     return (await this.#add({ name, purchases: [], isHonest: false, auditors: [auditor], ...funds })) as CheatingShopper
   }
 
   async #add(plan: CustomerPlan): Promise<Shopper> {
-    const added = await openCustomers(this.#market, [plan], this.#rates.deadline)
+    const added = await openCustomers(this.#networkClient, [plan], this.#rates.deadline)
     this.#customers.push(...added)
     this.#shop(added)
     return added[0]!.shopper
@@ -160,7 +165,7 @@ export class PurchaseLoad {
 
   /** Has a user buy for one token, after the load has ended. */
   async buyOnce(user: WalletShopper, vendor: string): Promise<Outcome> {
-    const price = this.#market.tokenValue
+    const price = this.#networkClient.tokenValue
     const outcome = await user.buy({
       time: 0,
       user: user.name,

@@ -1,13 +1,18 @@
 // Draws the purchases of an experiment from a seed, at the rate and with the cheats of its file.
 
+import type { OwnCode } from '../../../cli/own-code/load.ts'
 import type { CustomerPlan } from '../../load/customers.ts'
 import type { Behaviour, Purchase } from '../../load/trace/trace.ts'
+import { OwnCheat } from '../../paper/cheat.ts'
 import { defaultSetting } from '../../paper/setting.ts'
 import { SeededRandom } from '../../shared/random.ts'
 import type { Manifest } from '../file/manifest.ts'
 
 /** The part of an experiment's `load` that purchases follow. */
-type PurchaseRates = Pick<Manifest['load'], 'users' | 'rate' | 'tokens' | 'forgeries' | 'cheats' | 'cheaters' | 'q'>
+type PurchaseRates = Pick<
+  Manifest['load'],
+  'users' | 'rate' | 'tokens' | 'forgeries' | 'cheats' | 'cheaters' | 'q' | 'cheat' | 'blockSize'
+>
 
 /** What the plans need to know of the network. */
 export interface PlanOptions {
@@ -20,6 +25,7 @@ export interface PlanOptions {
   /** How long the users' first tokens should last. */
   readonly seconds: number
   readonly seed: number
+  readonly ownCode?: OwnCode | undefined
 }
 
 /** Most tokens that a user withdraws at once. */
@@ -110,7 +116,7 @@ function* purchasesOf(
 
 /** Returns an experiment's users, each with endless purchases. Times are milliseconds since the load began. */
 export function plansOf(rates: PurchaseRates, options: PlanOptions, onlyName?: string): CustomerPlan[] {
-  const { banks, newcomers, tokenValue, seconds, seed } = options
+  const { banks, newcomers, tokenValue, seconds, seed, ownCode = {} } = options
   const auditors = options.auditors.filter(auditor => !newcomers.includes(auditor))
   const random = new SeededRandom(seed)
   return groupsOf(rates).flatMap(group =>
@@ -120,9 +126,12 @@ export function plansOf(rates: PurchaseRates, options: PlanOptions, onlyName?: s
       const needed = Math.ceil((payments + Math.min(spareMax, payments + 1)) * rates.tokens)
       const about = { ...rates, ...options }
       const isHonest = group.name === 'user'
+      const ownSeed = random.uint32()
+      const cheat = group.name === 'cheater' ? rates.cheat : undefined
       return {
         name,
-        purchases: purchasesOf(name, group, place, about, new SeededRandom(random.uint32())),
+        purchases: purchasesOf(name, group, place, about, new SeededRandom(ownSeed)),
+        cheat: cheat && new OwnCheat(cheat, ownCode, rates.blockSize, ownSeed),
         isHonest,
         tokens: Math.min(orderMax, needed),
         spendsLarge: !isHonest,

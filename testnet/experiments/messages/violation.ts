@@ -49,12 +49,14 @@ function conflict({ content: one }: Message, { content: other }: Message): boole
 
 /** Returns the messages that conflict with another of their sender. What it sends in another's name may be forged. */
 function evidenceIn(messages: readonly Message[]): Set<Message> {
-  const signed = new Map<string, Message[]>()
-  for (const message of messages) {
-    const key = `${message.from} ${message.content.view}`
-    if (message.signer === message.from && !signed.get(key)?.push(message)) signed.set(key, [message])
-  }
-  return new Set([...signed.values()].flatMap(own => own.filter(one => own.some(other => conflict(one, other)))))
+  const signed = messages.filter(({ signer, from }) => signer === from)
+  const groups = Map.groupBy(signed, ({ from, content }) => `${from} ${content.view}`)
+  const evidence = groups.values().flatMap(own => {
+    // An adversary may send one vote thousands of times, so each message is compared with one copy of the others.
+    const distinct = [...new Map(own.map(message => [copyKey({ ...message, to: '' }), message])).values()]
+    return own.filter(one => distinct.some(other => conflict(one, other)))
+  })
+  return new Set(evidence)
 }
 
 /** Returns the views of a violation. Where its checker knows none, the evidence tells, or else the last message. */

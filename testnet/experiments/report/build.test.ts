@@ -187,6 +187,29 @@ describe('a report', () => {
     expect(reasons).toEqual([expect.stringMatching(/^I1 is broken.*at v2: it stops/)])
   })
 
+  test('is unknown if blocks came only from before the faults, and before every process was back', () => {
+    const plain = expecting({ verdicts: {}, delivered: undefined, recoversIn: undefined, stalls: undefined })
+    const [from, to, zeroTime] = [3_000, 3_000 + plain.phases.faults, 1_000_000]
+    const alone = { validators: ['v1'], adversaries: [], lost: [] }
+    const reasonsWith = (proposedAt: number, at: number, manifest: Manifest = { ...plain, faults: [] }) => {
+      const block = { ...run.history.find(({ type }) => type === 'final'), node: 'v1', at, time: zeroTime + proposedAt }
+      const phases = Object.entries({ faults: from, healed: to + 400 }).map(([phase, at]) => ({
+        type: 'phase',
+        phase,
+        at,
+      }))
+      return buildReport(manifest, { ...having([...phases, block] as HistoryEvent[]), ...alone, zeroTime }, command)
+        .reasons
+    }
+    const idle = 'nothing was decided in the fault phase'
+    expect(reasonsWith(from + 10, to - 10)).toEqual([])
+    expect(reasonsWith(to - 10, to + 200)).toEqual([idle])
+    expect(reasonsWith(from - 10, from + 50)).toEqual([idle])
+    // The file has a fault of a clock, so the block's own time proves nothing.
+    expect(reasonsWith(from - 10, from + 50, plain)).not.toContain(idle)
+    expect(reasonsWith(0, 50, { ...plain, faults: [], phases: { ...plain.phases, faults: 0 } })).toEqual([])
+  })
+
   test('is unknown if the run shows nothing', () => {
     const plain: Manifest = expecting({ verdicts: {}, delivered: undefined, recoversIn: undefined, stalls: undefined })
     const outcomeOf = (changed: EngineRun) => buildReport(plain, changed, command)

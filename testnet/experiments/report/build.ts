@@ -1,14 +1,17 @@
 // Builds the report of a run: checks the run against the rules and the file's expectations, and decides its outcome.
+
+import { sum } from '../../../node/platform/runtime/lists.ts'
+import { applyBlock, initialTrust, type TrustState } from '../../../proto/trust/trust.ts'
 import { sinceDueMs } from '../../load/shopper.ts'
 import { environment } from '../../shared/environment.ts'
-import { decisionTimes, recoveryOf } from '../checkers/healing.ts'
-import { check } from '../checkers/index.ts'
-import { type EventOf, endOf, eventsOf, phaseAt, unexcusedIn } from '../checkers/inquiry.ts'
+import { recoveryOf } from '../checkers/healing.ts'
+import { check, sameTrace } from '../checkers/index.ts'
+import { type EventOf, endOf, eventsOf, firstFinals, phaseAt, unexcusedIn } from '../checkers/inquiry.ts'
 import { factsOf } from '../checkers/own.ts'
-import { sameTrace } from '../checkers/trace.ts'
 import type { EngineRun } from '../engine.ts'
 import { hasSizeZero } from '../file/effects.ts'
-import type { Manifest } from '../file/manifest.ts'
+import { type Manifest, namedModelOf } from '../file/manifest.ts'
+import { auditorSettingsOf } from '../file/passed-on.ts'
 import type { Finding, Run } from '../history.ts'
 import {
   type Expectation,
@@ -17,6 +20,7 @@ import {
   type PurchaseCounts,
   type ReportedFault,
   reportFormat,
+  type TrustFigures,
 } from '../report.ts'
 import { leftOutBy } from '../support.ts'
 import { plannedMs } from '../timeline.ts'
@@ -25,7 +29,37 @@ import { expectationsOf, faultPhase } from './expectations.ts'
 import { faultsOf } from './faults.ts'
 import { nodesOf } from './nodes.ts'
 import { deliveries, loadFinals, percentilesOf, seriesOf } from './series.ts'
-import { trustFiguresOf } from './trust.ts'
+import { shortened, warningsOf } from './text.ts'
+
+/** Returns the buyer's W at the end of each purchase. W follows from the tokens that the ledger has charged by then. */
+function blockSizesOf(manifest: Manifest, run: EngineRun): number[] {
+  const { rounding } = auditorSettingsOf(manifest.network.auditorConfig).terms
+  const terms = { w0: manifest.load.blockSize, model: namedModelOf(manifest), rounding, curve: run.trustCurve }
+  const names = new Map([...eventsOf(run, 'user')].map(({ key, user }) => [key, user]))
+  const states = new Map<string | undefined, TrustState>()
+  const stateOf = (user: string | undefined): TrustState => states.get(user) ?? initialTrust(terms)
+  const sizes: number[] = []
+  for (const event of run.history) {
+    if (event.type === 'payment' && event.outcome !== 'unsent') sizes.push(stateOf(event.user).blockSize)
+    if (event.type !== 'record' || !event.block) continue
+    const user = names.get(event.user!)
+    states.set(user, applyBlock(terms, stateOf(user), event.block.gammaAfter - event.block.gammaBefore))
+  }
+  return sizes
+}
+
+/** The first paper's figures of a run: the users' block size W, and how long they wait for verdicts. */
+function trustFiguresOf(manifest: Manifest, run: EngineRun): TrustFigures | undefined {
+  const taken = [...eventsOf(run, 'payment')].filter(one => one.outcome !== 'unsent' && one.reason !== 'blocked')
+  if (taken.length === 0) return undefined
+  const waits = taken.filter(({ waited }) => waited).map(({ latencyMs }) => latencyMs)
+  const sizes = blockSizesOf(manifest, run)
+  return {
+    meanBlockSize: sum(sizes) / sizes.length,
+    waitedShare: waits.length / taken.length,
+    meanWaitMs: sum(waits) / taken.length,
+  }
+}
 
 /** Returns the findings in the order of the rules, including the comparison of traces (I13) and what validators detected. */
 function findingsOf(run: EngineRun): Finding[] {
@@ -73,6 +107,19 @@ function failures(
   return reasons
 }
 
+/**
+ * Returns whether a block with records was both proposed and made final in the fault phase. A block that was already under
+ * way when the faults began says nothing about them. If a fault sets a clock wrong, a block's time does not tell which it is.
+ */
+function decidesUnderFaults(manifest: Manifest, run: Run): boolean {
+  const [from, to] = faultPhase(manifest, run)
+  const zeroTime = manifest.faults.some(({ action }) => action.startsWith('clock')) ? undefined : run.zeroTime
+  return firstFinals(run).some(
+    ({ at, time, records }) =>
+      records.length > 0 && at <= to && (zeroTime === undefined ? at : time - zeroTime) >= from,
+  )
+}
+
 /** Returns why the run is inconclusive, even though nothing failed. */
 function doubts(
   manifest: Manifest,
@@ -85,12 +132,10 @@ function doubts(
     leftOut === ''
       ? []
       : unbroken(manifest, findings).map(text => `${text}: a ${run.engine} run gives ${leftOut} in part`)
-  const [from, to] = faultPhase(run)
-  const isIdle = !decisionTimes(run).some(at => at >= from && at <= to)
-  if (isIdle && manifest.expect.stalls !== true)
+  if (!decidesUnderFaults(manifest, run) && manifest.expect.stalls !== true)
     reasons.push(`nothing was decided${phaseAt(run, 'faults') === undefined ? '' : ' in the fault phase'}`)
   // Unfinished work may only mean an overloaded machine. It is no pass either, because the money has not been counted.
-  if (manifest.expect.broken.length === 0) reasons.push(...unexcusedIn(run))
+  if (manifest.expect.broken.length === 0) reasons.push(...unexcusedIn(run).map(shortened))
   // probes keep the ledger busy even if no user can pay
   if (loadOf(run)?.sent === 0) reasons.push('no purchase was sent')
   if (findings.every(({ verdict }) => verdict === 'idle')) reasons.push('no rule was put to the test')
@@ -146,7 +191,7 @@ export function buildReport(
   const faults = faultsOf(manifest, run)
   const failed = failures(manifest, run, findings, expectations)
   const unknown = failed.length > 0 ? [] : doubts(manifest, run, findings, faults)
-  return {
+  const report: ExperimentReport = {
     format: reportFormat,
     engine: run.engine,
     seed: run.seed,
@@ -182,4 +227,5 @@ export function buildReport(
     })),
     recovery,
   }
+  return { ...report, warnings: warningsOf(report) }
 }

@@ -2,7 +2,7 @@
 import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { quorumOf } from '../../../proto/chain.ts'
-import type { Note, NotedFault } from '../../network/by-hand/journal.ts'
+import { type Note, spansIn } from '../../network/by-hand/journal.ts'
 import type { NetworkFiles } from '../../network/folders.ts'
 import { jsonLines } from '../../network/logs.ts'
 import type { EventOf } from '../checkers/inquiry.ts'
@@ -133,15 +133,8 @@ export function samplesOf(node: string, lines: readonly LogLine[], founders: rea
 
 /** Returns the beginning and the end of each fault in the journal. */
 export function faultsIn(journal: readonly Note[]): HistoryEvent[] {
-  const history: HistoryEvent[] = []
-  const open = new Map<string, readonly (NotedFault & { readonly fault: number })[]>()
-  let count = 0
-  for (const { at, subject, faults } of journal) {
-    const before = open.get(subject) ?? []
-    const after = faults.map(one => before.find(({ text }) => text === one.text) ?? { ...one, fault: count++ })
-    for (const one of before) if (!after.includes(one)) history.push({ at, type: 'fault', edge: 'ends', ...one })
-    for (const one of after) if (!before.includes(one)) history.push({ at, type: 'fault', edge: 'begins', ...one })
-    open.set(subject, after)
-  }
-  return history
+  return spansIn(journal).flatMap(({ action, nodes, text, sinceMs, untilMs }, fault): HistoryEvent[] => {
+    const begins = { at: sinceMs, type: 'fault', edge: 'begins', fault, action, nodes, text } as const
+    return untilMs === undefined ? [begins] : [begins, { ...begins, at: untilMs, edge: 'ends' }]
+  })
 }

@@ -5,7 +5,7 @@ import type { HistoryEvent } from '../history.ts'
 import { reportText } from '../summary.ts'
 import { buildReport } from './build.ts'
 import { consensusOf } from './consensus.ts'
-import { consensusPart } from './consensus-part.ts'
+import { consensusPart } from './page.ts'
 import { warningsOf } from './text.ts'
 
 const zeroTime = 1_000_000
@@ -60,9 +60,26 @@ test('a report says what a short run adds to the traffic, and why it lists no le
   })
   for (const show of [consensusPart, one => reportText(one, undefined)] as (typeof consensusPart)[])
     expect([5, 20].map(blocks => show(withFigures({ blocks })).includes('still under way'))).toEqual([true, false])
-  expect(consensusPart(withFigures({ leaders: [], longestStallMs: 180 }))).toContain('The longest wait was 180 ms')
+  expect(consensusPart(withFigures({ leaders: [], longestStallMs: 180 }))).toContain('wait in that time was 180 ms')
   expect(consensusPart(withFigures({ leaders: [{ leader: 'v4' }], longestStallMs: 900 }))).not.toContain('longest wait')
   expect(consensusPart(report)).toContain('Verdict, median of the whole run')
+})
+
+test('the wait for a block that never comes is a stall, with or without probes', () => {
+  const submitted = { type: 'invoke', call: 1, record: 'r3', at: 400 } as HistoryEvent
+  const held = (height: number) => ({ type: 'sample', node: 'v2', height, pending: 1, at: 500 }) as HistoryEvent
+  const settled: HistoryEvent = { type: 'phase', phase: 'settled', at: 9_000 }
+  const stallWith = (...seen: HistoryEvent[]) =>
+    figuresOf(final(1, 100), final(2, 200), healed, ...seen, settled)?.longestStallMs
+  expect([stallWith(submitted), stallWith(held(2))]).toEqual([8_600, 8_500])
+  // An idle ledger does not stall, nor does one of which a validator lags behind.
+  expect([stallWith(), stallWith(held(1))]).toEqual([0, 0])
+  const manifest = { ...plausibleManifest, expect: { ...plausibleManifest.expect, stalls: undefined } }
+  const consensus = figuresOf(final(1, 100), final(2, 200), healed, submitted, settled)
+  const report = { ...buildReport(plausibleManifest, run, ''), manifest, consensus }
+  expect(consensusPart(report)).toContain('records waited 8.60 s for a block that never came')
+  expect(consensusPart(report)).not.toContain('longest wait')
+  expect(warningsOf(report)).toEqual(['Nothing became final for 8.60 s while records waited'])
 })
 
 test("finality leaves out the blocks whose leader's clock may be wrong", () => {
@@ -112,11 +129,17 @@ test('a report says when probes count in its figures, and when regions had no ef
   expect(warningsOf({ ...report, manifest, engine: 'simulated' }).join()).not.toContain('region')
 })
 
-test('a report says that a validator has halted, and why I9 asks nothing of it', () => {
+test('a report says that a validator has halted before what that left open, and why I9 asks nothing of it', () => {
   const halt = { type: 'sample', at: 99_000, node: 'v1', state: 'halted', height: 0, view: 0 } as HistoryEvent
-  const split = { ...run, adversaries: ['v5', 'v6', 'v7'], history: [...run.history, halt] }
-  expect(warningsOf(buildReport(plausibleManifest, split, ''))).toEqual([
+  const what = ['payments stay open', ...Array.from({ length: 130 }, (_, at) => `p${at}`)].join('; ')
+  const open: HistoryEvent = { type: 'unfinished', at: 99_000, what }
+  const split = { ...run, adversaries: ['v5', 'v6', 'v7'], history: [...run.history, open, halt] }
+  const { warnings, reasons, unfinished } = buildReport(plausibleManifest, split, '')
+  expect(unfinished).toEqual([what])
+  expect(reasons.join()).not.toContain('p3')
+  expect(warnings).toEqual([
     expect.stringMatching(/^v1 has halted at height \d+$/),
+    'At the end, payments stay open; p0; p1; p2; and 127 more',
     expect.stringMatching(/^I9 was not checked: .* no quorum$/),
   ])
 })

@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest'
+import { plausibleManifest, plausibleRun } from '../../testing/experiments.ts'
 import { parseManifest } from '../file/parse.ts'
 import { findExperiment } from '../library.ts'
 import { expectationsOf } from './expectations.ts'
@@ -18,6 +19,31 @@ function isSettledInTime(records: Record<number, string>): boolean {
   const run = { history: [{ type: 'phase', phase: 'healed', at: 20_000 }, ...history] }
   return expectationsOf(manifest, run, {}, undefined)[0].holds
 }
+
+it('says what was expected, and then what happened instead', () => {
+  const history = [
+    { type: 'phase', phase: 'faults', at: 1_000 },
+    { type: 'phase', phase: 'healed', at: 61_000 },
+  ]
+  const texts = (stalls: boolean) =>
+    expectationsOf(
+      {
+        ...plausibleManifest,
+        phases: { faults: 60_000 },
+        expect: { verdicts: { 11: 1 }, stalls, delivered: 2, recoversIn: 50 },
+      },
+      { ...plausibleRun(), history },
+      { 11: 3 },
+      { ms: 70 },
+    ).map(({ text }) => text.replace(/than \d+/, 'than N'))
+  expect(texts(false)).toEqual([
+    'at least 1 token with verdict 11, and the run had 3',
+    'no stall of more than N ms in the fault phase, but the longest time without a decision was 60000 ms',
+    'at least 2 payments delivered, but the run had 0',
+    'the next verdict within 50 ms of healing, but it took 70 ms',
+  ])
+  expect(texts(true)[1]).toMatch(/^a stall of more than N ms in the fault phase, and the longest/)
+})
 
 it('settledIn holds only if every channel that has opened is settled in time', () => {
   const opened = { 1: 'a open', 2: 'b open', 21: 'a vendor' }

@@ -1,61 +1,105 @@
 // Derives a report's list of faults from the history: when each acted, and on whom.
-import { groupBy } from '../../../node/common/runtime/lists.ts'
+import { groupBy } from '../../../node/platform/runtime/lists.ts'
 import { mendedOf } from '../checkers/healing.ts'
 import { type EventOf, endOf, eventsOf, phaseAt } from '../checkers/inquiry.ts'
 import type { Manifest } from '../file/manifest.ts'
 import type { Run } from '../history.ts'
 import type { ReportedFault } from '../report.ts'
+import { timeText } from './text.ts'
 
-type Life = EventOf<'life'>
+type Life = readonly EventOf<'life'>[]
 
-/** The faults that do nothing to a process that stays down, and those that do nothing to one that stays paused either. */
-const needLive = ['kill', 'killAtBoundary', 'isolate', 'delay', 'throttle', 'loss', 'halfOpen', 'flap']
-const needRunning = ['pause', 'restart', 'slowCpu', 'slowDisk', 'clockSkew', 'clockDrift']
+/** The faults that do nothing to a process that is down all the time, and those that do nothing to a paused one either. */
+const needLive = ['isolate', 'delay', 'throttle', 'loss', 'halfOpen', 'flap']
+const needRunning = ['slowCpu', 'slowDisk', 'clockSkew', 'clockDrift']
 
 /** The faults that act on links, and so do nothing while all of their processes are down. */
-const ofLinks = [
-  'partition',
-  'cut',
-  'bridge',
-  'followLeader',
-  'isolate',
-  'delay',
-  'throttle',
-  'loss',
-  'halfOpen',
-  'flap',
-]
+const ofLinks = [...needLive, 'partition', 'cut', 'bridge', 'topology', 'followLeader']
 
-function misses(action: string, state: Life['state'] | undefined): boolean {
-  const isDown = state === 'ends' || state === 'refuses'
-  return needRunning.includes(action) ? isDown || state === 'paused' : isDown && needLive.includes(action)
+const killing = ['kill', 'killAtBoundary', 'powerLoss']
+const holding = [...killing, 'pause', 'takeover']
+
+/** A report tells apart a process on which a fault acted for so many milliseconds less than on all together. */
+const togetherMs = 250
+
+type Away = 'down' | 'paused'
+
+const awayAfter = (event: Life[number] | undefined): Away | undefined =>
+  event?.state === 'paused' ? 'paused' : event?.state === 'ends' || event?.state === 'refuses' ? 'down' : undefined
+
+/** Returns how a process was away, if it was for the whole of a fault. Other faults may begin and end at the same moments. */
+function awayAllAlong({ fromMs, toMs }: ReportedFault, life: Life): Away | undefined {
+  const comesBack = life.some(({ at, state }) => at > fromMs && at < toMs && ['ready', 'resumed'].includes(state))
+  return comesBack ? undefined : awayAfter(life.findLast(({ at }) => at <= fromMs))
 }
 
-/** The faults that begin when their first process is seen to stop, which may be long after they were ordered. */
-const stopsWith: Readonly<Record<string, Life['state']>> = { kill: 'ends', killAtBoundary: 'ends', pause: 'paused' }
+/**
+ * Returns when a fault was seen to act on one process, or why it did not. A stop may come long after it was ordered.
+ * If another fault `isKeeping` the process when this one ends, the stop lasts until the process is seen to come back.
+ */
+function seenAt(fault: ReportedFault, life: Life, isKeeping: boolean): Away | Pick<ReportedFault, 'fromMs' | 'toMs'> {
+  const { action, fromMs, toMs } = fault
+  const before = awayAfter(life.findLast(({ at }) => at < fromMs))
+  const during = life.filter(({ at }) => at >= fromMs && at <= toMs)
+  const has = (...states: string[]): boolean => during.some(({ state }) => states.includes(state))
+  const next = (stop: Life[number], ...states: string[]) =>
+    life.slice(life.indexOf(stop)).find(({ state }) => states.includes(state))
+  if (killing.includes(action)) {
+    const stop = during.findLast(({ at, state }) => state === 'ends' && (at < toMs || at === fromMs))
+    if (!stop) return before === 'down' && during.length === 0 && action !== 'powerLoss' ? before : fault
+    return { fromMs: stop.at, toMs: Math.max(toMs, (isKeeping && next(stop, 'starts')?.at) || toMs) }
+  }
+  if (action === 'pause') {
+    const stop = during.find(({ state }) => state === 'paused')
+    if (stop) return { fromMs: stop.at, toMs: next(stop, 'resumed', 'ends')?.at ?? toMs }
+    return before === 'paused' && has('resumed') ? fault : (before ?? (has('ends') ? 'down' : fault))
+  }
+  if (action === 'restart') return has('ends', 'starts') ? fault : (before ?? fault)
+  const away = awayAllAlong(fault, life)
+  return away && (needRunning.includes(action) || (away === 'down' && needLive.includes(action))) ? away : fault
+}
 
-/** Takes the processes that were away all the time out of a fault. A fault that has none left is without effect. */
-function asObserved(fault: ReportedFault, lives: ReadonlyMap<string, readonly Life[]>): ReportedFault {
-  const { action, nodes, fromMs, toMs } = fault
-  const during = (node: string): Life[] => (lives.get(node) ?? []).filter(({ at }) => at >= fromMs && at <= toMs)
-  const stateBefore = (node: string): Life['state'] | undefined =>
-    lives.get(node)?.findLast(({ at }) => at < fromMs)?.state
-  // A kill may begin and end at the same moments as this fault, so only the time between them counts.
-  const staysDown = (node: string): boolean =>
-    misses('kill', lives.get(node)?.findLast(({ at }) => at <= fromMs)?.state) &&
-    !during(node).some(({ at, state }) => state === 'ready' && at < toMs)
-  if (ofLinks.includes(action) && nodes.length > 0 && nodes.every(staysDown))
-    return { ...fault, toMs: fromMs, skipped: nodes.map(node => `${node} was down anyway`).join(', ') }
-  const missed = nodes.filter(node => misses(action, stateBefore(node)) && during(node).length === 0)
-  const hit = nodes.filter(node => !missed.includes(node))
-  const why = missed.map(node => `${node} was ${stateBefore(node) === 'paused' ? 'paused' : 'down'} anyway`).join(', ')
-  if (why !== '' && hit.length === 0) return { ...fault, toMs: fromMs, skipped: why }
-  const stopOf = (node: string): number =>
-    misses(action, stateBefore(node))
-      ? fromMs
-      : (during(node).find(({ state }) => state === stopsWith[action])?.at ?? fromMs)
-  const text = why === '' ? fault.text : `${fault.text} (${why})`
-  return { ...fault, nodes: hit, text, fromMs: hit.length > 0 ? Math.min(...hit.map(stopOf)) : fromMs }
+/** Returns whether a process would have come back during a fault, because the kills that it meets there all end sooner. */
+function outlastsKills({ fromMs, toMs }: ReportedFault, node: string, all: readonly ReportedFault[]): boolean {
+  const kills = all.filter(
+    one => killing.includes(one.action) && one.nodes.includes(node) && one.fromMs < toMs && one.toMs >= fromMs,
+  )
+  return kills.length > 0 && kills.every(one => one.toMs < toMs)
+}
+
+/** Narrows a fault to the processes and the times at which it was seen to act. If none is left, it is without effect. */
+function asObserved(
+  fault: ReportedFault,
+  all: readonly ReportedFault[],
+  lives: ReadonlyMap<string, Life>,
+): ReportedFault {
+  const lifeOf = (node: string): Life => lives.get(node) ?? []
+  const keepers = all.filter(
+    ({ action, fromMs, toMs }) => holding.includes(action) && fromMs <= fault.toMs && toMs > fault.toMs,
+  )
+  const isIdle =
+    ofLinks.includes(fault.action) && fault.nodes.every(node => awayAllAlong(fault, lifeOf(node)) === 'down')
+  const seen = fault.nodes.map(node => {
+    const isKeeping = keepers.some(({ nodes }) => nodes.includes(node))
+    return { node, span: isIdle ? 'down' : seenAt(fault, lifeOf(node), isKeeping) }
+  })
+  const hit = seen.flatMap(({ node, span }) => (typeof span === 'string' ? [] : { ...span, node }))
+  const missed = seen.flatMap(({ node, span }) => (typeof span === 'string' ? `${node} was ${span} anyway` : []))
+  const kept =
+    hit.length === 0 && fault.action === 'pause' ? fault.nodes.filter(node => outlastsKills(fault, node, all)) : []
+  if (kept.length > 0) {
+    const text = `${kept.join(', ')} not paused, but kept down until ${timeText(fault.toMs)}`
+    return { ...fault, nodes: kept, text, toMs: fault.fromMs }
+  }
+  if (hit.length === 0) return missed.length > 0 ? { ...fault, toMs: fault.fromMs, skipped: missed.join(', ') } : fault
+  const [fromMs, toMs] = [Math.min(...hit.map(one => one.fromMs)), Math.max(...hit.map(one => one.toMs))]
+  const short = hit.filter(one => one.toMs - one.fromMs < toMs - fromMs - togetherMs)
+  const notes = [
+    ...missed,
+    ...short.map(one => `${one.node} only from ${timeText(one.fromMs)} to ${timeText(one.toMs)}`),
+  ].join(', ')
+  const text = notes === '' ? fault.text : `${fault.text} (${notes})`
+  return { ...fault, nodes: hit.map(({ node }) => node), text, fromMs, toMs, ...(short.length > 0 && { short }) }
 }
 
 /** A change of validators lasts until its charter is final, which it cannot be while there is no quorum. */
@@ -98,9 +142,14 @@ export function faultsOf(manifest: Manifest, run: Run): ReportedFault[] {
     )
   }
   const mended = mendedOf(run)
-  const lives = groupBy(eventsOf(run, 'life'), ({ node }) => node)
+  const lives = groupBy(
+    eventsOf(run, 'life').filter(({ state }) => state !== 'votes' && state !== 'suspended'),
+    ({ node }) => node,
+  )
   return faults
-    .map(fault => (fault.skipped === undefined ? untilChartered(asObserved(fault, lives), manifest, run) : fault))
+    .map(fault =>
+      fault.skipped === undefined ? untilChartered(asObserved(fault, faults, lives), manifest, run) : fault,
+    )
     .sort((a, b) => a.fromMs - b.fromMs || a.fault - b.fault)
     .map(reported => {
       const recovery = mended.find(({ fault, at }) => fault === reported.fault && at === reported.toMs)?.recovery

@@ -89,7 +89,9 @@ export function lanesChart(report: ExperimentReport): string {
           givenFaults(report).flatMap(fault =>
             fault.nodes.flatMap(name => {
               const lane = nodes.findIndex(node => node.name === name)
-              return lane < 0 || fault.toMs <= fault.fromMs ? [] : [{ lane, ...fault }]
+              return lane < 0 || fault.toMs <= fault.fromMs
+                ? []
+                : [{ lane, ...fault, ...fault.short?.find(({ node }) => node === name) }]
             }),
           ),
           {

@@ -1,7 +1,10 @@
 // The sections of a report's page, each from the report to HTML. All text from outside goes through `escapeText`.
 
-import { groupBy, sum } from '../../../node/common/runtime/lists.ts'
-import { geographyLines } from '../../network/relay/geography.ts'
+import { ownText } from '../../../cli/own-code/load.ts'
+import { groupBy, sum } from '../../../node/platform/runtime/lists.ts'
+import { counted } from '../../../proto/formatting.ts'
+import { geographyLines } from '../../network/fault-proxy/geography.ts'
+import { topologyText } from '../../network/fault-proxy/topology.ts'
 import { escapeText } from '../../shared/drawing.ts'
 import { environmentText } from '../../shared/environment.ts'
 import type { Recovery } from '../checkers/healing.ts'
@@ -86,7 +89,7 @@ function recoveryTile(name: string, recovery: Recovery | undefined): string {
 export function tilesPart(report: ExperimentReport): string {
   const { latency, load, waiting, findings, verdicts, series, nodes } = report
   const tokens = sum(Object.values(verdicts))
-  const where = `in ${countText(sum(series.blocks))} blocks by ${nodes.length} validators`
+  const where = `in ${counted(countText(sum(series.blocks)), 'block')} by ${counted(nodes.length, 'validator')}`
   const decided = isConsensusAlone(report.manifest)
     ? tile('Records decided', countText(report.verdictLatency?.count ?? 0), where)
     : tile('Tokens decided', countText(tokens), where)
@@ -136,6 +139,14 @@ function lengthText(times: FaultTimes): string {
   return times.length === 1 ? length : `${length}, ${countText(times.length)} times`
 }
 
+/** Such as "withholding 1000, early.share 5000". */
+const settingsText = (settings: object = {}, prefix = ''): string =>
+  Object.entries(settings)
+    .map(([key, value]) =>
+      typeof value === 'object' ? settingsText(value, `${prefix}${key}.`) : `${prefix}${key} ${value}`,
+    )
+    .join(', ')
+
 /** Network, load, and every fault. */
 export function triedPart(report: ExperimentReport): string {
   if (report.isByHand) return `<section><h2>What was broken by hand</h2>${faultsTable(report)}</section>`
@@ -144,29 +155,35 @@ export function triedPart(report: ExperimentReport): string {
   const byzantine = Object.entries(network.byzantine).map(([name, entry]) => `${name}: ${misbehaviourText(entry)}`)
   const geography = geographyOf(manifest)
   const isAlone = isConsensusAlone(manifest)
-  const others = isAlone ? ' alone' : `, ${network.auditors} auditor${network.auditors === 1 ? '' : 's'}`
+  const others = isAlone ? ' alone' : `, ${counted(network.auditors, 'auditor')}`
   const facts = factsOf([
-    ['Network', `${network.validators} validators${others}, view timeout ${timeText(network.timeout)}`],
+    ['Network', `${counted(network.validators, 'validator')}${others}, view timeout ${timeText(network.timeout)}`],
     [
       'Links',
       network.delay > 0 || network.jitter > 0
         ? `${timeText(network.delay)}, jitter ${timeText(network.jitter)}`
         : undefined,
     ],
+    ['Topology', network.topology && topologyText(network.topology)],
     ['Geography', geography && geographyLines(geography).join('; ')],
+    ['Variant of the rules', settingsText(network.variant)],
+    ['Genesis', settingsText(network.genesis)],
+    ["Auditors' settings", settingsText(network.auditorConfig)],
     ['Adversaries', byzantine.join(', ')],
+    ['Trust model', load.trustModel && ownText(load.trustModel)],
+    ['Cheat', load.cheat && ownText(load.cheat)],
     [
       'Load',
       isAlone
-        ? `${load.rate} records a second, each handed to all validators`
-        : `${load.users} users pay ${load.vendors} vendors, ${load.rate} payments a second of up to ${load.tokens} tokens; first blocks of ${load.blockSize} tokens`,
+        ? `${counted(load.rate, 'record')} a second, each handed to all validators`
+        : `${counted(load.users, 'user pays', 'users pay')} ${counted(load.vendors, 'vendor')}, ${counted(load.rate, 'payment')} a second of up to ${counted(load.tokens, 'token')}; first blocks of ${counted(load.blockSize, 'token')}`,
     ],
     ['Cheats', cheatText(load.cheats)],
     [
       'Probes',
       load.probes === 0 || isAlone
         ? 'none'
-        : `${load.probes} token blocks a second, which the figures of purchases and tokens leave out`,
+        : `${counted(load.probes, 'token block')} a second, which the figures of purchases and tokens leave out`,
     ],
     [
       'Phases',
@@ -208,10 +225,9 @@ export function rulesPart({ findings, manifest, expectations }: ExperimentReport
     const mark = verdict === 'idle' ? '–' : isGood ? '✓' : '✗'
     const shown = verdict === 'idle' && evidence.length === 0 ? ['nothing in this run put it to the test'] : evidence
     const meant = isMeant ? ' (this experiment is made to break it)' : ''
-    const list = [
-      ...shown,
-      ...(checked > 0 ? [`${countText(checked)} observation${checked === 1 ? '' : 's'}`] : []),
-    ].map(text => `<li>${e(text)}</li>`)
+    const list = [...shown, ...(checked > 0 ? [counted(countText(checked), 'observation')] : [])].map(
+      text => `<li>${e(text)}</li>`,
+    )
     const row = { holds: '', broken: 'isBroken', idle: 'isIdle' }[verdict]
     return `<li class="${row}"><span class="id">${invariant}</span><span><span class="badge ${kind}">${mark} ${verdict}</span></span><span class="rule">${e(rule + meant)}</span><ul class="evidence">${list.join('')}</ul></li>`
   })

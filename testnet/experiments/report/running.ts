@@ -3,9 +3,9 @@
 
 import * as path from 'node:path'
 import * as z from 'zod'
-import { readPage } from '../../../node/common/http/client.ts'
-import { networkLimits } from '../../../node/common/p2p/limits.ts'
-import { readGenesis } from '../../../node/common/runtime/network-files.ts'
+import { readPage } from '../../../node/platform/http/client.ts'
+import { networkLimits } from '../../../node/platform/p2p/limits.ts'
+import { readGenesis } from '../../../node/platform/runtime/network-files.ts'
 import type { ListedBlock } from '../../../node/validator/monitoring/http.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { isDigest } from '../../../proto/payment/payment.ts'

@@ -1,7 +1,7 @@
 // The time series of a run, in intervals of equal length: tokens, blocks, views per block and latencies.
 
 import { percentile, rounded } from '../../../cli/terminal/statistics.ts'
-import { groupBy, sum } from '../../../node/common/runtime/lists.ts'
+import { groupBy, sum } from '../../../node/platform/runtime/lists.ts'
 import { epochOfView, firstViewOf } from '../../../proto/views.ts'
 import { floodClient } from '../../load/flood-records.ts'
 import { sinceDueMs } from '../../load/shopper.ts'

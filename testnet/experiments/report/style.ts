@@ -35,7 +35,7 @@ p { margin: 0.4rem 0; max-width: 46rem; overflow-wrap: break-word; }
 .facts dt { color: var(--muted); }
 .facts dd { margin: 0; overflow-wrap: anywhere; }
 figure { margin: 0.2rem 0 0; }
-main > svg { max-width: 100%; height: auto; margin-top: 1em; color: #000; }
+.drawn > svg { max-width: 100%; height: auto; margin-top: 1em; color: #000; }
 .chart { display: block; width: 100%; height: auto; overflow: visible; color: var(--muted); font-family: inherit; font-size: 12px; }
 .chart.narrow { display: none; }
 .chart [aria-label$="grid"] { stroke-opacity: 0.18; }

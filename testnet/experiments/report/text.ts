@@ -1,5 +1,6 @@
 // Numbers and times as the page says them.
-import { groupBy } from '../../../node/common/runtime/lists.ts'
+import { groupBy } from '../../../node/platform/runtime/lists.ts'
+import { counted } from '../../../proto/formatting.ts'
 import type { Recovery } from '../checkers/healing.ts'
 import { misbehaviourText } from '../file/misbehaviour.ts'
 import { placedParties } from '../file/regions.ts'
@@ -34,7 +35,7 @@ export const digestText = (digest: string): string => (digest.length > 16 ? `${d
 /** What came of the purchases that were due. */
 export function loadText({ offered, sent, delivered, declined, unanswered }: PurchaseCounts): string {
   const answers = `${countText(delivered)} delivered, ${countText(declined)} declined, ${countText(unanswered)} not answered`
-  return `${countText(offered)} purchases due, ${countText(sent)} sent: ${answers}`
+  return `${counted(countText(offered), 'purchase')} due, ${countText(sent)} sent: ${answers}`
 }
 
 /** Returns the slowest recovery after those of the faults that cut links and ended within the fault phase. */
@@ -60,6 +61,16 @@ export function shortRunNote({ consensus }: ExperimentReport): string | undefine
 export const onceEach = (texts: readonly string[]): string[] =>
   [...groupBy(texts, text => text)].map(([text, { length }]) => (length > 1 ? `${text} (${length} times)` : text))
 
+/** A warning or a reason names so many items of a list. The report's `unfinished` has them all. */
+const itemsMax = 3
+
+/** Shortens a text of the form "what; item; item; …". */
+export function shortened(text: string): string {
+  const [what, ...items] = text.split('; ')
+  const more = items.length - itemsMax
+  return more > 1 ? [what, ...items.slice(0, itemsMax), `and ${countText(more)} more`].join('; ') : text
+}
+
 /** If a smaller share of the scheduled purchases was sent, the report warns that the load was not reached. */
 const sentShareMin = 0.95
 
@@ -67,19 +78,25 @@ const sentShareMin = 0.95
 const stallTimeouts = 4
 
 /**
- * Returns warnings about unfinished work, stalls, halted validators, rules that did not apply, keys that had no effect and
- * a load that was not reached.
+ * Returns the warnings, causes before their effects: halted validators, stalls, a load that was not reached, unfinished work,
+ * rules that did not apply, and keys that had no effect.
  */
 export function warningsOf(report: ExperimentReport): string[] {
   const { load, engine, manifest, nodes, findings, consensus, unfinished = [] } = report
-  const warnings = onceEach(unfinished).map(what => `At the end, ${what}`)
+  const warnings = nodes
+    .filter(({ role, states }) => role === 'honest' && states.at(-1)?.state === 'halted')
+    .map(({ name, height }) => `${name} has halted at height ${height}`)
   const { longestStallMs = 0 } = consensus ?? {}
-  if (longestStallMs > stallTimeouts * manifest.network.timeout && manifest.expect.stalls !== true)
+  const { timeout } = manifest.network
+  // A shorter stall matters too if it leaves almost nothing of a short fault phase.
+  const isLong = longestStallMs > Math.min(stallTimeouts * timeout, Math.max(2 * timeout, 0.9 * manifest.phases.faults))
+  if (isLong && manifest.expect.stalls !== true)
     warnings.push(`Nothing became final for ${timeText(longestStallMs)} while records waited`)
+  if (load && load.sent < sentShareMin * load.offered)
+    warnings.push(`The load was not reached: ${countText(load.sent)} of ${countText(load.offered)} purchases were sent`)
+  warnings.push(...onceEach(unfinished.map(shortened)).map(what => `At the end, ${what}`))
   if (engine === 'real' && manifest.network.syncTime !== undefined)
     warnings.push('Only a simulation takes network.syncTime: writes took as long as this disk needs')
-  for (const { name, role, states, height } of nodes)
-    if (role === 'honest' && states.at(-1)?.state === 'halted') warnings.push(`${name} has halted at height ${height}`)
   const unchecked = findings.filter(({ verdict, evidence }) => verdict === 'idle' && evidence[0])
   for (const [why, rules] of groupBy(unchecked, ({ evidence }) => evidence[0]))
     warnings.push(
@@ -88,9 +105,5 @@ export function warningsOf(report: ExperimentReport): string[] {
   const unplaced = engine === 'real' ? placedParties(manifest) : []
   if (unplaced.length > 0)
     warnings.push(`Only a simulation gives a region to ${unplaced.join(', ')}: they had no delay`)
-  if (!load || load.sent >= sentShareMin * load.offered) return warnings
-  return [
-    `The load was not reached: ${countText(load.sent)} of ${countText(load.offered)} purchases were sent`,
-    ...warnings,
-  ]
+  return warnings
 }

@@ -28,6 +28,7 @@ it.for([
       issued: [row],
       filled: new Set(),
       abandoned: [],
+      givenUp: [],
       buyers: [],
       accounts: [],
       insurance,

@@ -1,13 +1,21 @@
 // Counts the money at the end of a run: where each token went, and whether the books of banks, auditors and vendors
 // agree.
 
+import { isInTime } from '../../../node/auditor/recovery/lost-payments.ts'
 import { checkOf, nothingUnsold, sumOf } from '../../../node/auditor/reports/audit.ts'
 import type { BooksJson } from '../../../node/bank/api/json.ts'
-import { groupBy } from '../../../node/common/runtime/lists.ts'
-import { atMost } from '../../../node/common/runtime/timers.ts'
+import { groupBy } from '../../../node/platform/runtime/lists.ts'
+import { atMost } from '../../../node/platform/runtime/timers.ts'
 import { eventOf } from '../../../node/wallet/rules.ts'
 import { MupibError } from '../../../proto/errors.ts'
-import { type AuditorAnswer, blocksAt, type Market, type Operator, reconcile, statementAt } from '../../load/market.ts'
+import {
+  type AuditorAnswer,
+  blocksAt,
+  type NetworkClient,
+  type Operator,
+  reconcile,
+  statementAt,
+} from '../../load/network-client.ts'
 import { type Shopper, serialOf, unlessBug } from '../../load/shopper.ts'
 import { WalletShopper } from '../../load/wallet-shopper.ts'
 import type { EventOf } from '../checkers/inquiry.ts'
@@ -47,6 +55,8 @@ export interface BooksSeen {
   readonly filled: ReadonlySet<string>
   /** Serials of the tokens that users spent and an auditor may never send: it was removed, or has doubted its approval. */
   readonly abandoned: readonly string[]
+  /** Spent tokens that are about to expire, so that an auditor which has lost its store may have put them into no block. */
+  readonly givenUp: readonly string[]
   readonly buyers: readonly Buyer[]
   readonly accounts: MoneySeen['books']
   readonly insurance: readonly Extract<Seen, { type: 'insurance' }>[]
@@ -56,7 +66,7 @@ export interface BooksSeen {
  * Has every auditor submit its queues. Returns true if none has open transfers or redemptions left, and false if one
  * cannot be reached.
  */
-export async function flushAll(network: Market, limitMs: number = flushLimitMs): Promise<boolean> {
+export async function flushAll(network: NetworkClient, limitMs: number = flushLimitMs): Promise<boolean> {
   const flushed = await Promise.all(
     [...network.auditors.values()].map(async auditor => {
       try {
@@ -75,7 +85,7 @@ export async function flushAll(network: Market, limitMs: number = flushLimitMs):
 
 /** Returns the open orders that a bank has filled, unless it has booked their tokens as expired. */
 async function filledOrders(
-  { banks }: Market,
+  { banks }: NetworkClient,
   users: readonly Shopper[],
   issued: readonly BankRow[],
 ): Promise<Set<string>> {
@@ -96,22 +106,27 @@ async function filledOrders(
   return filled
 }
 
-async function abandonedTokens(
-  { auditors }: Market,
+/** Returns the tokens that wallets have spent, but that may never come to the ledger. */
+async function unsentTokens(
+  { auditors }: NetworkClient,
   users: readonly WalletShopper[],
-  doubted: ReadonlySet<string>,
-): Promise<string[]> {
-  const abandonedBy = async (user: WalletShopper): Promise<string[]> =>
-    (await user.payments())
-      .filter(({ state }) => eventOf(state) === 'spend')
-      .filter(({ digest, payment }) => !auditors.has(payment.auditor) || doubted.has(digest))
-      .flatMap(({ payment }) => payment.tokens.map(token => serialOf(user.wallet.home, token)))
-  return (await Promise.all(users.map(abandonedBy))).flat()
+  { doubted, recovered }: Excused,
+): Promise<Pick<BooksSeen, 'abandoned' | 'givenUp'>> {
+  const abandoned: string[] = []
+  const givenUp: string[] = []
+  for (const user of users)
+    for (const { state, digest, payment } of await user.payments()) {
+      if (eventOf(state) !== 'spend') continue
+      const serials = payment.tokens.map(token => serialOf(user.wallet.home, token))
+      if (!auditors.has(payment.auditor) || doubted.has(digest)) abandoned.push(...serials)
+      else if (recovered.has(payment.auditor) && !isInTime(payment.tokens)) givenUp.push(...serials)
+    }
+  return { abandoned, givenUp }
 }
 
 /** Returns the users whose wallets know all that they have withdrawn, each with all its keys. */
 async function buyersOf(
-  { banks }: Market,
+  { banks }: NetworkClient,
   users: readonly WalletShopper[],
   issued: readonly BankRow[],
 ): Promise<Buyer[]> {
@@ -145,38 +160,34 @@ interface Excused {
   readonly revoked: ReadonlySet<string>
   /** Payments whose tokens may be in no block. */
   readonly doubted: ReadonlySet<string>
+  /** Parties that have lost a store. An auditor then gives up the tokens of lost payments that are about to expire. */
+  readonly recovered: ReadonlySet<string>
   /** Payments that the auditor settled but the till did not deliver, or the reverse. */
   readonly disputed: ReadonlySet<string>
   /** True if a thief's false declines may have led honest users to pay with a mix of spent and valid tokens. */
   readonly isMisled: boolean
 }
 
-/** Returns the sale that a fault of `reconcile` is about, if any. Amounts in minor units. */
-function saleIn(fault: string): Record<'fault' | 'payment' | 'settled' | 'delivered', string>[] {
-  const found = /^payment (\w{64}): (\w+) here, (\w+) there$/.exec(fault.replaceAll('nothing', '0'))
-  return found ? [{ fault, payment: found[1]!, settled: found[2]!, delivered: found[3]! }] : []
-}
-
 /** Has an auditor reconcile its books with those of its banks and the vendors. */
 async function accountsOf(
-  market: Market,
+  networkClient: NetworkClient,
   auditor: string,
   { revoked, disputed, isMisled }: Excused,
   signal: AbortSignal,
 ): Promise<MoneySeen['books']> {
-  const { checks, unchecked, inFlight } = await reconcile(market, signal, auditor)
+  const { checks, unchecked, inFlight } = await reconcile(networkClient, signal, auditor)
   // a revoked till does not answer even its operator
-  const [missing] = unchecked.filter(({ check }) => ![...revoked].some(name => check === `what ${name} has delivered`))
+  const [missing] = unchecked.filter(({ vendor }) => vendor === undefined || !revoked.has(vendor))
   if (missing) throw new MupibError('unreachable', `${auditor} cannot reconcile: ${missing.reason}`)
   // The auditor has reported an empty outbox, so any order still in flight has been forgotten.
   const forgotten = inFlight.transfers.count + inFlight.redemptions.count
   const judged = checks.filter(({ check }) => !(isMisled && check === nothingUnsold))
   return [...judged, checkOf('no order to a bank is forgotten', 0, forgotten, [])].map(
-    ({ check, expected, found, faults }) => {
-      const known = faults.flatMap(saleIn).filter(({ payment }) => disputed.has(payment))
-      const left = String(BigInt(expected) - sumOf(known.map(({ settled }) => settled)))
-      const right = String(BigInt(found) - sumOf(known.map(({ delivered }) => delivered)))
-      const fault = faults.find(text => !known.some(sale => sale.fault === text))
+    ({ check, expected, found, faults, differences = [] }) => {
+      const known = differences.filter(({ key }) => disputed.has(key))
+      const left = String(BigInt(expected) - sumOf(known.map(sale => sale.expected)))
+      const right = String(BigInt(found) - sumOf(known.map(sale => sale.found)))
+      const fault = faults.find((_, at) => !known.includes(differences[at]!))
       return { name: `${check} (${auditor})`, left, right, fault }
     },
   )
@@ -184,7 +195,7 @@ async function accountsOf(
 
 /** Asks banks and auditors for their books. Throws where one of them does not answer. */
 export async function readBooks(
-  network: Market,
+  network: NetworkClient,
   { shoppers, honest, refunded }: Pick<PurchaseLoad, 'shoppers' | 'honest' | 'refunded'>,
   excused: Excused,
   signal: AbortSignal,
@@ -208,13 +219,13 @@ export async function readBooks(
       }
     }),
   )
-  const [filled, abandoned, buyers] = await Promise.all([
+  const [filled, unsent, buyers] = await Promise.all([
     filledOrders(network, shoppers, issued),
-    abandonedTokens(network, honest, excused.doubted),
+    unsentTokens(network, honest, excused),
     buyersOf(network, honest, issued),
   ])
   const removedBanks = network.files.names.banks.filter(name => !network.banks.has(name))
-  return { removedBanks, issued, filled, abandoned, buyers, accounts, insurance }
+  return { removedBanks, issued, filled, ...unsent, buyers, accounts, insurance }
 }
 
 /** Asks an auditor for its blocks. One whose certificate was revoked may be away for good. */
@@ -228,7 +239,7 @@ async function blocksOf(auditor: Operator): Promise<AuditorAnswer<'blocks'>> {
 }
 
 /** How long auditors waited for each verdict, with the time of its ledger block in milliseconds since 1970. */
-export async function readVerdicts({ auditors }: Market): Promise<EventOf<'verdict'>[]> {
+export async function readVerdicts({ auditors }: NetworkClient): Promise<EventOf<'verdict'>[]> {
   const shown = await Promise.all(
     [...auditors].map(async ([auditor, call]) => {
       const blocks = await blocksOf(call)
@@ -252,7 +263,7 @@ export async function readVerdicts({ auditors }: Market): Promise<EventOf<'verdi
 
 /** Counts every token where its holder, the bank or the ledger has it. `stolen` are the records of thieves. */
 export function countMoney(
-  { height, removedBanks, issued: listed, filled, abandoned, buyers, accounts, insurance }: BooksSeen,
+  { height, removedBanks, issued: listed, filled, abandoned, givenUp, buyers, accounts, insurance }: BooksSeen,
   { records, consumed, returned, late }: StoredChain,
   holders: readonly Shopper[],
   stolen: ReadonlySet<string>,
@@ -273,7 +284,8 @@ export function countMoney(
     isExpired: (serial: string) => isBooked(serial) || late.has(serial),
   }
   const held = holders.map(holder => holder.held(gone))
-  const unsent = abandoned.filter(serial => !gone.isConsumed(serial) && !gone.isExpired(serial))
+  const isLeft = (serial: string): boolean => !gone.isConsumed(serial) && !gone.isExpired(serial)
+  const unsent = abandoned.filter(isLeft)
   const unfetchedBy = (some: readonly Shopper[]): number =>
     some
       .flatMap(({ openOrders }) => openOrders)
@@ -315,7 +327,7 @@ export function countMoney(
     consumedUnredeemed: due - paid,
     redeemed,
     takenBack: sum(row => row.returned),
-    expiredUnspent: sum(row => row.expired) + unbooked.length,
+    expiredUnspent: sum(row => row.expired) + unbooked.length + new Set(givenUp.filter(isLeft)).size,
     books: [
       ...accounts,
       ...known.map(([name, left, right]) => ({ name, left: `${left}`, right: `${right}`, fault: undefined })),

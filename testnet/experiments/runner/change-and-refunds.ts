@@ -1,8 +1,8 @@
 // The accounts that only runs with refunds or denominations have: what buyers got back, and what wallets ordered as
 // change.
 import { sumOf } from '../../../node/auditor/reports/audit.ts'
-import { groupBy } from '../../../node/common/runtime/lists.ts'
-import { type Market, statementAt } from '../../load/market.ts'
+import { groupBy } from '../../../node/platform/runtime/lists.ts'
+import { type NetworkClient, statementAt } from '../../load/network-client.ts'
 import type { RefundedSale } from '../../load/refunder.ts'
 import type { WalletShopper } from '../../load/wallet-shopper.ts'
 import type { MoneySeen } from '../history.ts'
@@ -14,7 +14,7 @@ type Account = MoneySeen['books'][number]
  * vendor asked for.
  */
 export async function refundAccounts(
-  { banks }: Market,
+  { banks }: NetworkClient,
   buyers: readonly WalletShopper[],
   sales: readonly RefundedSale[],
 ): Promise<Account[]> {

@@ -1,9 +1,9 @@
 // The channels of a real run: a till and clients as processes of their own, beside the network.
 
-import { withStore } from '../../../node/bank/accounts/books.ts'
 import { openBankHome } from '../../../node/bank/home.ts'
+import { withStore } from '../../../node/extensions/bank.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
-import { tillOperator } from '../../load/market.ts'
+import { tillOperator } from '../../load/network-client.ts'
 import { stopActor } from '../../network/control.ts'
 import { type Actor, actorNamed, clientActor, type NetworkFiles, withVendor } from '../../network/folders.ts'
 import { jsonLines } from '../../network/logs.ts'
@@ -21,7 +21,7 @@ import {
   tillName,
 } from '../load/channels/parties.ts'
 import type { FaultContext } from './faults/fault.ts'
-import type { Field } from './field.ts'
+import type { Supervisor } from './supervisor.ts'
 
 /** The time that settling may take after the longest channel, in milliseconds. Only a failing run waits this long. */
 const drainMarginMs = 30_000
@@ -68,13 +68,13 @@ const tillActor = (actor: Actor, { vendor }: ChannelRates): Actor =>
     ? actor
     : { ...actor, command: ['testnet', 'dishonest-vendor', '--dir', actor.folder, '--behaviour', vendor] }
 
-export const clientsOf = ({ files }: Field): Actor[] => files.actors.filter(({ kind }) => kind === 'client')
+export const clientsOf = ({ files }: Supervisor): Actor[] => files.actors.filter(({ kind }) => kind === 'client')
 
 const linesOf = ({ folder }: Actor): SeenLine[] => jsonLines(seenFileOf(folder))
 
 /** Lets the clients begin their first channels. */
-export async function startChannels({ field }: FaultContext): Promise<void> {
-  await Promise.all(clientsOf(field).map(({ name }) => field.start(name)))
+export async function startChannels({ supervisor }: FaultContext): Promise<void> {
+  await Promise.all(clientsOf(supervisor).map(({ name }) => supervisor.start(name)))
 }
 
 /**
@@ -82,16 +82,17 @@ export async function startChannels({ field }: FaultContext): Promise<void> {
  * as done.
  */
 export async function drainChannels(
-  { field, recorder }: FaultContext,
+  { supervisor, recorder }: FaultContext,
   { each, lasts, window }: ChannelRates,
 ): Promise<boolean> {
-  const clients = clientsOf(field)
+  const clients = clientsOf(supervisor)
   // After a theft, users must recheck their draft channels (docs/operators.md). A client does that at startup.
   const deceived = clients.filter(({ name }) =>
     recorder.history.some(event => event.type === 'lie' && event.to === name),
   )
   const oldLines = new Map<Actor, number>()
-  for (const client of deceived) await field.restart(client.name, () => oldLines.set(client, linesOf(client).length))
+  for (const client of deceived)
+    await supervisor.restart(client.name, () => oldLines.set(client, linesOf(client).length))
   const isOver = (client: Actor): boolean =>
     linesOf(client)
       .slice(oldLines.get(client))
@@ -99,15 +100,15 @@ export async function drainChannels(
   await holdsWithin(each * (lasts + Math.min(window, awaitedWindowMsMax)) + drainMarginMs, 250, () =>
     clients.every(isOver),
   )
-  return clients.every(client => isOver(client) || field.revoked.has(client.name))
+  return clients.every(client => isOver(client) || supervisor.revoked.has(client.name))
 }
 
 const noUnits = { made: 0, arrived: 0, delivered: 0 }
 
 /** Returns, by channel, the last payment that its client has made and the last unit that has arrived there. */
-export function unitsOf({ field }: FaultContext): Map<Digest, typeof noUnits> {
+export function unitsOf({ supervisor }: FaultContext): Map<Digest, typeof noUnits> {
   const units = new Map<Digest, typeof noUnits>()
-  for (const seen of clientsOf(field).flatMap(linesOf)) {
+  for (const seen of clientsOf(supervisor).flatMap(linesOf)) {
     if (seen.type !== 'units') continue
     const { made, arrived } = units.get(seen.channel) ?? noUnits
     units.set(seen.channel, { ...noUnits, made: Math.max(made, seen.made), arrived: Math.max(arrived, seen.arrived) })
@@ -122,12 +123,12 @@ interface TillChannel {
 
 /** Writes down what clients, till and bank say of the channels. Throws if bank or till do not answer. */
 export async function readChannels(context: FaultContext): Promise<void> {
-  const { field, recorder, market } = context
-  const till = field.actor(tillName)
+  const { supervisor, recorder, networkClient } = context
+  const till = supervisor.actor(tillName)
   const since = recorder.now - Date.now()
   // A client logs its channels again at every start, so drop the duplicates.
   const told = new Set<Digest>()
-  const lines = clientsOf(field)
+  const lines = clientsOf(supervisor)
     .flatMap(linesOf)
     .filter(line => line.type !== 'channel' || (!told.has(line.channel) && told.add(line.channel)))
   for (const { time, ...seen } of lines)
@@ -142,23 +143,23 @@ export async function readChannels(context: FaultContext): Promise<void> {
   }
   const units = unitsOf(context)
   // A revoked till rejects its own key, so its operator cannot query it.
-  if (!field.revoked.has(till.name)) {
-    const { channels } = await tillOperator(field.files, till)<{ channels: TillChannel[] }>('GET', '/channels')
+  if (!supervisor.revoked.has(till.name)) {
+    const { channels } = await tillOperator(supervisor.files, till)<{ channels: TillChannel[] }>('GET', '/channels')
     for (const { channel, here } of channels)
       units.set(channel, { ...noUnits, ...units.get(channel), delivered: here.served })
   }
   const agreed = lines.filter(line => line.type === 'channel')
   // Without this, the checks of channels would pass with nothing to check.
-  if (agreed.length === 0 && field.revoked.size === 0)
+  if (agreed.length === 0 && supervisor.revoked.size === 0)
     recorder.see({ type: 'unfinished', what: 'no client has drafted a channel' })
   const read = (books: ChannelBooks) =>
-    readChannelBooks(books, [till, ...clientsOf(field)], agreed, seen => recorder.see(seen))
-  const { name, folder } = field.files.bank
+    readChannelBooks(books, [till, ...clientsOf(supervisor)], agreed, seen => recorder.see(seen))
+  const { name, folder } = supervisor.files.bank
   // A revoked bank exits, so read its store directly, unless that is an old copy that the bank could not recover.
-  if (field.revoked.has(name) && !field.unrecovered.has(name)) {
-    await field.stop(name)
+  if (supervisor.revoked.has(name) && !supervisor.unrecovered.has(name)) {
+    await supervisor.stop(name)
     await withStore(openBankHome(folder), stored => read(booksIn(stored)))
-  } else await read(booksAt(market.bank))
+  } else await read(booksAt(networkClient.bank))
   // Record the units last: if reading the books had failed, every unit would look unpaid.
   for (const [channel, service] of units) recorder.see({ type: 'service', channel, ...service })
 }

@@ -3,10 +3,10 @@ import { execFile } from 'node:child_process'
 import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { promisify } from 'node:util'
-import { KeyedMutex } from '../../../node/common/runtime/mutex.ts'
+import { KeyedMutex } from '../../../node/platform/runtime/mutex.ts'
 import { MupibError } from '../../../proto/errors.ts'
-import { holdsWithin } from '../../shared/waiting.ts'
-import type { Field } from './field.ts'
+import { forAll, holdsWithin } from '../../shared/waiting.ts'
+import type { Supervisor } from './supervisor.ts'
 
 const run = promisify(execFile)
 
@@ -19,21 +19,23 @@ const releaseLimitMs = 5_000
 /** The pause between attempts to unmount, in milliseconds. No event signals that a disk is free. */
 const retryMs = 15
 
+/** Opens `$folder` as `$d`. It refuses a folder without a mounted image, where an ioctl would hit the machine's own disk. */
+const openDisk = `
+  sysopen(my $d, $folder, 0) or die "$!";
+  (stat $d)[0] != (stat $folder =~ s{/[^/]+$}{}r)[0] or die "no disk is mounted at $folder";`
+
 /** FS_IOC_SHUTDOWN with FS_SHUTDOWN_FLAGS_NOLOGFLUSH of linux/fs.h: from now on nothing reaches the disk, the journal's open transaction included. */
-const shutDownScript =
-  'for (@ARGV) { sysopen(my $d, $_, 0) or die "$!"; my $flag = pack("I", 2); ioctl($d, 0x8004587d, $flag) or die "$!" }'
+const shutDownScript = `for my $folder (@ARGV) { ${openDisk} my $flag = pack("I", 2); ioctl($d, 0x8004587d, $flag) or die "$!" }`
 
 /**
  * FIFREEZE and FITHAW of linux/fs.h: freezes a folder's disk for a number of seconds. A process that writes to a frozen
- * disk cannot be killed, so the script ignores signals and thaws the disk even if the run ends. It refuses a folder
- * without a mounted image, which would freeze the machine's own disk.
+ * disk cannot be killed, so the script ignores signals and thaws the disk even if the run ends.
  */
 const stallScript = `
   setpgrp;
   $SIG{$_} = "IGNORE" for qw(INT TERM HUP QUIT);
   my ($folder, $seconds) = @ARGV;
-  sysopen(my $d, $folder, 0) or die "$!";
-  (stat $d)[0] != (stat $folder =~ s{/[^/]+$}{}r)[0] or die "no disk is mounted at $folder";
+  ${openDisk}
   ioctl($d, 0xc0045877, 0) or die "$!";
   select(undef, undef, undef, $seconds);
   ioctl($d, 0xc0045878, 0) or die "$!"`
@@ -54,16 +56,16 @@ interface Disk {
 
 export class Disks {
   readonly #folder: string
-  readonly #field: Field
+  readonly #supervisor: Supervisor
   readonly #disks = new Map<string, Disk>()
   /** Those that were shut down, and not mounted again. */
   readonly #down = new Set<string>()
   /** Keeps a stalled disk from being unmounted. */
   readonly #turns = new KeyedMutex<string>()
 
-  constructor(folder: string, field: Field) {
+  constructor(folder: string, supervisor: Supervisor) {
     this.#folder = folder
-    this.#field = field
+    this.#supervisor = supervisor
   }
 
   has(name: string): boolean {
@@ -80,21 +82,24 @@ export class Disks {
     this.#disks.set(name, disk)
     await mount(disk)
     // Channel clients are not running yet: they start with the load.
-    const wasRunning = this.#field.isRunning(name)
-    await this.#field.stop(name)
-    const store = this.#field.writtenStoreOf(name)
+    const wasRunning = this.#supervisor.isRunning(name)
+    await this.#supervisor.stop(name)
+    const store = this.#supervisor.writtenStoreOf(name)
     fs.mkdirSync(store, { recursive: true })
     fs.cpSync(store, disk.mount, { recursive: true })
     fs.rmSync(store, { recursive: true })
     fs.symlinkSync(disk.mount, store)
-    const refusal = wasRunning && (await this.#field.start(name))
+    const refusal = wasRunning && (await this.#supervisor.start(name))
     if (refusal) throw refusal
   }
 
   /** Simulates a power loss of these processes' disks, all at once. Data that was not synced is lost. */
   async shutDown(names: readonly string[]): Promise<void> {
-    for (const name of names) this.#down.add(name)
-    await run('perl', ['-e', shutDownScript, ...names.map(name => this.#disks.get(name)!.mount)])
+    // A disk that is being remounted fails anew once it is back.
+    await forAll(names, async name => this.#down.has(name) && this.#turns.run(name, async () => {}))
+    const working = names.filter(name => !this.#down.has(name))
+    for (const name of working) this.#down.add(name)
+    await run('perl', ['-e', shutDownScript, ...working.map(name => this.#disks.get(name)!.mount)])
   }
 
   /**
@@ -124,8 +129,9 @@ export class Disks {
     })
   }
 
-  /** Fills the disk completely. */
+  /** Fills the disk completely. Like `makeRoom`, it leaves a disk alone that was shut down. */
   fill(name: string): void {
+    if (this.#down.has(name)) return
     const { mount: folder } = this.#disks.get(name)!
     const { bavail, bsize } = fs.statfsSync(folder)
     const file = fs.openSync(path.join(folder, fillerName), 'w')
@@ -140,7 +146,7 @@ export class Disks {
   }
 
   makeRoom(name: string): void {
-    fs.rmSync(path.join(this.#disks.get(name)!.mount, fillerName), { force: true })
+    if (!this.#down.has(name)) fs.rmSync(path.join(this.#disks.get(name)!.mount, fillerName), { force: true })
   }
 
   /** Takes the disks away. No process may use them any more. Never throws. */

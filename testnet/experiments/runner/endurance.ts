@@ -3,22 +3,70 @@
 import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { writeOutput } from '../../../cli/terminal/output-paths.ts'
-import { writeAtomic } from '../../../node/common/runtime/files.ts'
-import { atMost } from '../../../node/common/runtime/timers.ts'
+import { writeAtomic } from '../../../node/platform/runtime/files.ts'
+import { atMost } from '../../../node/platform/runtime/timers.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { crashPayments } from '../../load/crash/crash-payments.ts'
+import { validatorNames } from '../../network/folders.ts'
 import { onScratchNetwork, type Progress } from '../../network/network.ts'
 import { SeededRandom } from '../../shared/random.ts'
 import { pause } from '../../shared/waiting.ts'
 import { check } from '../checkers/index.ts'
 import { unexcusedIn } from '../checkers/inquiry.ts'
 import type { EngineOptions, EngineRun } from '../engine.ts'
-import { type Manifest, manifestSchema } from '../file/manifest.ts'
+import { type Action, type Fault, type Manifest, manifestSchema } from '../file/manifest.ts'
 import { type FaultPhase, realEngine, runReal } from './engine.ts'
 import { beginFault } from './faults/index.ts'
 import { nothingDamaged } from './faults/stores.ts'
-import { randomNetworkFaults } from './random-faults.ts'
 import type { FileType } from './store-files.ts'
+
+/** How long a fault lasts, and how long nothing is wrong after it, in milliseconds. */
+const lastsMs = { least: 1_000, most: 8_000 }
+const quietMs = { least: 500, most: 4_000 }
+
+const shuffled = <T>(list: readonly T[], random: SeededRandom): T[] =>
+  list
+    .map(item => ({ item, rank: random.uint32() }))
+    .sort((a, b) => a.rank - b.rank)
+    .map(({ item }) => item)
+
+function drawAction(validators: readonly string[], random: SeededRandom): Action {
+  const mixed = shuffled(validators, random)
+  const [one, two] = mixed as [string, string]
+  const middle = Math.max(1, Math.floor(mixed.length / 2))
+  const links = random.pick<Extract<Action, { action: 'delay' }>['links']>([
+    'all',
+    { of: [one] },
+    { between: [one, two] },
+  ])
+  const draws: readonly (() => Action)[] = [
+    () => ({ action: 'delay', links, by: random.between(20, 600), jitter: random.between(0, 200) }),
+    () => ({ action: 'throttle', links, kilobytesPerSecond: random.between(4, 200) }),
+    () => ({ action: 'reset', links }),
+    () => ({ action: 'halfOpen', links }),
+    () => ({ action: 'flap', links, down: random.between(50, 1_500), up: random.between(50, 1_500) }),
+    () => ({ action: 'cut', from: [one], to: [two] }),
+    () => ({ action: 'partition', groups: [mixed.slice(0, middle), mixed.slice(middle)] }),
+    () => ({ action: 'isolate', nodes: [random.pick([one, 'leader'])] }),
+    () => ({ action: 'bridge', via: [one], sides: [mixed.slice(1, middle + 1), mixed.slice(middle + 1)] }),
+    () => ({ action: 'followLeader', looksEvery: random.between(200, 1_000) }),
+  ]
+  return random.pick(draws)()
+}
+
+/** Draws network faults that fill a phase of this length. The network can go on after each of them. */
+function randomNetworkFaults(validators: number, phaseMs: number, random: SeededRandom): Fault[] {
+  const names = validatorNames(validators)
+  const faults: Fault[] = []
+  for (let at = random.between(quietMs.least, quietMs.most); at < phaseMs;) {
+    const action = drawAction(names, random)
+    const lasts = action.action === 'reset' ? undefined : random.between(lastsMs.least, lastsMs.most)
+    faults.push({ at, lasts, every: undefined, ...action } as Fault)
+    // some begin while the one before still lasts
+    at += random.fraction() < 0.3 ? quietMs.least : (lasts ?? 0) + random.between(quietMs.least, quietMs.most)
+  }
+  return faults
+}
 
 export interface Wanted {
   readonly kills: number
@@ -77,15 +125,15 @@ const manifestOf = (name: string, { validators, users }: Wanted, more: object): 
 const killing =
   (cycles: number, counts: Record<string, number>): FaultPhase =>
   async context => {
-    const { field, random, signal, progress } = context
+    const { supervisor, random, signal, progress } = context
     for (let done = 1; done <= cycles; done++) {
       signal.throwIfAborted()
       // The pause randomizes the moment of the kill. It does not wait for anything.
       await pause(random.between(0, pauseMsMax), signal)
-      const name = random.pick(field.parties)
+      const name = random.pick(supervisor.parties)
       counts[name] = (counts[name] ?? 0) + 1
-      await field.kill(name)
-      const refusal = await field.start(name)
+      await supervisor.kill(name)
+      const refusal = await supervisor.start(name)
       if (refusal) throw new MupibError('refused', `${name} does not start after a kill: ${refusal.message}`)
       if (done % 10 === 0) progress(`${done} of ${cycles} kills`)
     }
@@ -111,12 +159,12 @@ const losingPower =
 const flipping =
   (cycles: number, counts: Record<string, number>): FaultPhase =>
   async context => {
-    const { field, random, signal, progress } = context
+    const { supervisor, random, signal, progress } = context
     for (let done = 1; done <= cycles; done++) {
       await atMost(verdictLimitMs, context.observer.nextDecision())
       signal.throwIfAborted()
       const file = fileTypes[done % fileTypes.length]!
-      const begun = await beginFault(context, { action: 'flipBit', nodes: [random.pick(field.validators)], file })
+      const begun = await beginFault(context, { action: 'flipBit', nodes: [random.pick(supervisor.validators)], file })
       await atMost(verdictLimitMs, context.observer.nextDecision())
       await begun.end()
       if (!begun.text.startsWith(nothingDamaged)) counts[file] = (counts[file] ?? 0) + 1

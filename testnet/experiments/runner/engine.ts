@@ -4,51 +4,78 @@
 import { setMaxListeners } from 'node:events'
 import * as fs from 'node:fs'
 import * as path from 'node:path'
-import { networkLimits } from '../../../node/common/p2p/limits.ts'
-import { unlessAborted } from '../../../node/common/runtime/interrupt.ts'
-import { atMost } from '../../../node/common/runtime/timers.ts'
+import { networkLimits } from '../../../node/platform/p2p/limits.ts'
+import { unlessAborted } from '../../../node/platform/runtime/interrupt.ts'
+import { atMost } from '../../../node/platform/runtime/timers.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { floodClient } from '../../load/flood-records.ts'
-import { type Market, openMarket } from '../../load/market.ts'
+import { type NetworkClient, openNetworkClient } from '../../load/network-client.ts'
 import { placeParties } from '../../load/placement.ts'
 import { unlessBug } from '../../load/shopper.ts'
-import { clockShiftOf, setClock } from '../../network/clock/clock.ts'
 import { trustingOf } from '../../network/create.ts'
+import { FaultProxyClient } from '../../network/fault-proxy/client.ts'
+import { hasLink } from '../../network/fault-proxy/topology.ts'
 import { type Byzantine, beginFileIn } from '../../network/folders.ts'
-import { numbered, type RunningNetwork, relayedValidatorsMax, upNetwork } from '../../network/network.ts'
-import { RelayClient } from '../../network/relay/client.ts'
-import { directionsOf, ruleAll } from '../../network/relay/rules.ts'
+import { numbered, proxiedValidatorsMax, type RunningNetwork, upNetwork } from '../../network/network.ts'
 import { openScratch } from '../../network/scratch.ts'
 import { SeededRandom } from '../../shared/random.ts'
-import { whenPassed } from '../../shared/waiting.ts'
+import { holdsWithin, whenPassed } from '../../shared/waiting.ts'
 import type { Engine, EngineOptions, EngineRun } from '../engine.ts'
-import { defraudedBanks, type Manifest, newcomersOf } from '../file/manifest.ts'
+import { defraudedBanks, type Manifest, namedModelOf, newcomersOf } from '../file/manifest.ts'
 import { misbehaviourOf } from '../file/misbehaviour.ts'
-import { geographyOf, longestTravelMs } from '../file/regions.ts'
-import { addedIn, changesOf } from '../file/validators.ts'
+import { genesisSettingsOf } from '../file/passed-on.ts'
+import { geographyOf } from '../file/regions.ts'
+import { lastingGraphOf, longestLinkMs } from '../file/topology.ts'
+import { addedIn, changesOf, foundersOf } from '../file/validators.ts'
 import type { Seen } from '../history.ts'
 import { openBystanders, readBystanders } from '../load/bystanders.ts'
 import { groupOf, tillName } from '../load/channels/parties.ts'
 import { Probes, probeClients } from '../load/probes.ts'
 import { PurchaseLoad } from '../load/purchase-load.ts'
 import { thiefClient } from '../load/thief.ts'
+import { needsDisk } from '../support.ts'
 import { flushAll } from './books.ts'
 import { addChannelParties, startChannels } from './channel-load.ts'
 import { Disks, disksMissing } from './disks.ts'
 import { beginFault, isOfLinks, runFaults, targetsOf } from './faults/index.ts'
-import { baseRules, LinkBook } from './faults/link-book.ts'
+import { endBetweenSteps } from './faults/machine.ts'
 import { takeSnapshot } from './faults/stores.ts'
 import { openPostgres } from './faults/takeovers.ts'
 import { startStandbys } from './faults/validators.ts'
-import { Field } from './field.ts'
-import { bringBack, finishCertifying, finishStoreChecks } from './healing.ts'
-import { untilInStep } from './links/in-step.ts'
+import { bringBack, finishCertifying, finishStoreChecks, votingLimitMs } from './healing.ts'
+import { baseRules, lastingCuts } from './links/base-rules.ts'
 import { countTraffic } from './links/traffic.ts'
 import { Observer } from './observer.ts'
 import { readPromises } from './promises.ts'
 import { finishReading, settle } from './reading.ts'
 import type { RealRun } from './real-run.ts'
 import { Recorder } from './recorder.ts'
+import { Supervisor } from './supervisor.ts'
+
+/**
+ * Waits until all honest validators of genesis vote, have their links to each other, and have the same height.
+ * A network is up once a quorum is. Validators in far regions connect later, and a load that began without them would
+ * report their start as tail latency.
+ */
+async function untilInStep({ manifest, supervisor, adversaries, progress, signal }: RealRun): Promise<void> {
+  const honest = foundersOf(manifest).filter(name => !adversaries.includes(name))
+  const graph = lastingGraphOf(manifest)
+  const isDue = (one: string, other: string): boolean =>
+    honest.includes(other) && (!graph || hasLink(graph, one, other))
+  progress('validators connect across the regions')
+  const isInStep = await holdsWithin(votingLimitMs, 100, async () => {
+    signal.throwIfAborted()
+    const statuses = await Promise.all(honest.map(name => supervisor.status(name)))
+    return statuses.every(
+      status =>
+        status?.state === 'voting' &&
+        status.height === statuses[0]?.height &&
+        status.peers.every(({ name, connected }) => connected || !isDue(status.name, name)),
+    )
+  })
+  if (!isInStep)
+    progress(`some validators are still apart after ${votingLimitMs / 1_000} s: the load begins without them`)
+}
 
 /**
  * A call counts as unanswered after this many view timeouts. That is longer than three consecutive dead leaders plus a
@@ -57,9 +84,6 @@ import { Recorder } from './recorder.ts'
 const callTimeouts = 6
 /** How long to wait for the first verdict after the faults, in milliseconds. Only a failing run waits this long. */
 const nextVerdictLimitMs = 60_000
-
-/** The key in the `LinkBook` for the rules that links have apart from faults. */
-const baseLinks = {}
 
 /** Closes one resource of a run. Cleanups run in reverse order. */
 type Cleanup = () => Promise<void>
@@ -78,14 +102,14 @@ const loadSeconds = ({ warmUp, faults, settle: settling }: Manifest['phases']): 
 
 async function openNetwork(
   manifest: Manifest,
-  { folder, scratch, seed, progress, signal, basePort, adversaryCode = {} }: RealOptions,
+  { folder, scratch, seed, progress, signal, basePort, ownCode = {} }: RealOptions,
   cleanups: Cleanup[],
 ): Promise<RunningNetwork> {
   const validators = manifest.network.validators + addedIn(manifest).length
-  const { banks, auditors, rules, timeout, tokenLife, paymentTime, bytesPerDay } = manifest.network
-  if (validators > relayedValidatorsMax && (baseRules(manifest) || manifest.faults.some(isOfLinks)))
+  const { banks, auditors, rules, timeout, tokenLife, paymentTime, bytesPerDay, variant } = manifest.network
+  if (validators > proxiedValidatorsMax && (baseRules(manifest).length > 0 || manifest.faults.some(isOfLinks)))
     throw new MupibError('usage', `${validators} validators have no relay that could slow or break their links`, {
-      hint: `use at most ${relayedValidatorsMax}, or leave the links as they are`,
+      hint: `use at most ${proxiedValidatorsMax}, or leave the links as they are`,
     })
   const dir = path.join(scratch, 'network')
   cleanups.push(async () => keepLogs(dir, path.join(folder, 'logs')))
@@ -99,6 +123,8 @@ async function openNetwork(
     denominations: manifest.load.denominations,
     postgres: postgres?.url,
     declineSpent: manifest.network.declineSpent,
+    auditorConfig: manifest.network.auditorConfig,
+    genesis: genesisSettingsOf(manifest.network.genesis),
     paymentMs: paymentTime,
     clientBytesPerDay: bytesPerDay,
     newcomers: [...newcomersOf(manifest), ...addedIn(manifest)],
@@ -106,12 +132,15 @@ async function openNetwork(
     vendors,
     trustingVendors: trustingOf(vendors),
     blockSize: manifest.load.blockSize,
-    trustModel: manifest.load.trustModel ?? 'neutral',
+    userLimit: manifest.load.userLimit,
+    trustModel: namedModelOf(manifest),
     clientAuditors: [...probeClients, floodClient, ...(manifest.load.thefts > 0 ? [thiefClient] : [])],
     relay: validators > 1,
     ...(basePort !== undefined && { basePort }),
     geography: geographyOf(manifest),
-    byzantine: byzantineOf(manifest, adversaryCode, scratch),
+    cuts: lastingCuts(manifest),
+    byzantine: byzantineOf(manifest, ownCode, scratch),
+    variant: variant && { ...variant, file: path.join('..', variant.file) },
     timeoutMs: timeout,
     ...(tokenLife === undefined ? {} : { tokenLifeMs: tokenLife }),
     // The seed decides which peers the adversaries deceive.
@@ -137,13 +166,13 @@ function byzantineOf({ network }: Manifest, code: Readonly<Record<string, string
 }
 
 /** Tells each adversary with a `from` time to start misbehaving once that time has passed, counted from this call. */
-async function beginMisbehaving({ manifest, field, progress, signal }: RealRun): Promise<void> {
+async function beginMisbehaving({ manifest, supervisor, progress, signal }: RealRun): Promise<void> {
   const start = performance.now()
   const turns = Object.entries(manifest.network.byzantine).map(async ([node, entry]) => {
     const { from } = misbehaviourOf(entry)
     if (from === undefined) return
     await whenPassed(start, from, signal)
-    fs.writeFileSync(beginFileIn(field.actor(node).folder), '')
+    fs.writeFileSync(beginFileIn(supervisor.actor(node).folder), '')
     progress(`${node} misbehaves from now on`)
   })
   await Promise.all(turns)
@@ -160,77 +189,70 @@ function keepLogs(dir: string, folder: string): void {
 }
 
 /** Targets of all faults that need a disk of their own. */
-async function diskTargets(manifest: Manifest, field: Field): Promise<string[]> {
-  const needing = manifest.faults.filter(({ action }) =>
-    ['powerLoss', 'diskFull', 'ioError', 'slowDisk'].includes(action),
-  )
-  const targets = needing.flatMap(targetsOf)
+async function diskTargets(manifest: Manifest, supervisor: Supervisor): Promise<string[]> {
+  const targets = manifest.faults.filter(needsDisk).flatMap(targetsOf)
   if (targets.length === 0 || disksMissing() !== undefined) return []
   // Any validator may be the leader when the fault begins, so each needs a disk.
-  return field.resolve([...new Set(targets.map(target => (target === 'leader' ? 'validators' : target)))])
+  return supervisor.resolve([...new Set(targets.map(target => (target === 'leader' ? 'validators' : target)))])
 }
 
 async function open(manifest: Manifest, options: RealOptions, cleanups: Cleanup[]): Promise<RealRun> {
   const { progress, signal, scratch, seed } = options
   const recorder = new Recorder()
   const network = await openNetwork(manifest, options, cleanups)
-  const field = new Field(network, recorder)
-  cleanups.push(() => field.end())
+  const supervisor = new Supervisor(network, recorder)
+  cleanups.push(() => supervisor.end())
   const adversaries = Object.keys(manifest.network.byzantine)
-  const observer = new Observer(field, recorder, adversaries)
+  const observer = new Observer(supervisor, recorder, adversaries)
   cleanups.push(() => observer.close())
-  const disks = new Disks(path.join(scratch, 'disks'), field)
+  const disks = new Disks(path.join(scratch, 'disks'), supervisor)
   // Cleanups run in reverse order, and the processes must exit before their disks are removed.
   cleanups.splice(cleanups.length - 3, 0, () => disks.removeAll())
-  const onDisks = await diskTargets(manifest, field)
+  const onDisks = await diskTargets(manifest, supervisor)
   if (onDisks.length > 0) progress(`giving ${onDisks.length} processes disks of their own`)
   await Promise.all(onDisks.map(name => disks.attach(name)))
-  const market = openMarket(network.files)
-  const links = new LinkBook(network.files.relay && RelayClient.of(network.files), field.validators)
-  const rules = baseRules(manifest)
-  if (rules) await links.put(baseLinks, ruleAll(directionsOf(field.validators), rules))
+  const networkClient = openNetworkClient(network.files)
+  const proxy = network.files.relay && FaultProxyClient.of(network.files)
+  const endAfterSteps = (name: string, steps: number): void => endBetweenSteps(supervisor.pid(name) ?? 0, steps)
+  const shared = { supervisor, disks, proxy, endAfterSteps, recorder, random: new SeededRandom(seed), progress, signal }
+  await supervisor.faults.add(shared, { links: baseRules(manifest) })
   const geography = geographyOf(manifest)
   if (geography) placeParties(network.files, geography)
   progress('users get certificates, accounts and tokens')
   const defrauded = defraudedBanks(manifest)
-  if (defrauded.length > 0) await openBystanders(market)
-  for (const bank of defrauded) field.lastSteps.push(() => readBystanders(market, bank, seen => recorder.see(seen)))
-  const { purchases, probes } = await openLoads(manifest, market, recorder, seed, cleanups)
+  if (defrauded.length > 0) await openBystanders(networkClient)
+  for (const bank of defrauded)
+    supervisor.lastSteps.push(() => readBystanders(networkClient, bank, seen => recorder.see(seen)))
+  const { purchases, probes } = await openLoads(manifest, networkClient, recorder, options, cleanups)
   const run: RealRun = {
     manifest,
     network,
-    market,
-    field,
+    networkClient,
+    ...shared,
     observer,
-    recorder,
-    links,
-    disks,
     purchases,
     probes,
     adversaries,
-    random: new SeededRandom(seed),
-    progress,
-    signal,
     snapshots: new Map(),
     lost: new Set(),
   }
   // After a takeover the standby is using the store, so the run cannot inspect it.
-  if (!manifest.faults.some(({ action }) => action === 'takeover')) field.inspect = name => readPromises(run, name)
+  if (!manifest.faults.some(({ action }) => action === 'takeover')) supervisor.inspect = name => readPromises(run, name)
   return run
 }
 
 /** Users with wallets and tokens, and probes beside them. */
 async function openLoads(
   manifest: Manifest,
-  market: Market,
+  networkClient: NetworkClient,
   recorder: Recorder,
-  seed: number,
+  { seed, ownCode }: RealOptions,
   cleanups: Cleanup[],
 ): Promise<Pick<RealRun, 'purchases' | 'probes'>> {
   const { load, network, phases } = manifest
   const seconds = loadSeconds(phases)
   const see = (seen: Seen): void => recorder.see(seen)
-  const probes = await Probes.open(market, {
+  const probes = await Probes.open(networkClient, {
     rate: load.probes,
     tokens: load.tokens,
     seconds,
@@ -241,12 +263,13 @@ async function openLoads(
     see,
   })
   cleanups.push(() => probes.close())
-  const vendors = market.files.names.vendors.filter(name => name !== tillName)
+  const vendors = networkClient.files.names.vendors.filter(name => name !== tillName)
   const stock = load.stock === undefined ? seconds : load.stock / 1_000
-  const purchases = await PurchaseLoad.open(market, load, {
+  const purchases = await PurchaseLoad.open(networkClient, load, {
     vendors,
     newcomers: newcomersOf(manifest),
     seconds: stock,
+    ownCode,
     seed,
     see,
   })
@@ -255,37 +278,34 @@ async function openLoads(
 }
 
 async function warmUp(run: RealRun): Promise<void> {
-  const { manifest, field, signal } = run
+  const { manifest, supervisor, signal } = run
   const { warmUp: lengthMs } = manifest.phases
   const start = performance.now()
   await startStandbys(run)
   const targets = manifest.faults.filter(({ action }) => action === 'oldSnapshot').flatMap(targetsOf)
   if (targets.length > 0) {
     await whenPassed(start, lengthMs / 2, signal)
-    const names = await field.resolve(targets.map(target => (target === 'leader' ? 'validators' : target)))
+    const names = await supervisor.resolve(targets.map(target => (target === 'leader' ? 'validators' : target)))
     for (const name of names) await takeSnapshot(run, name)
   }
   await whenPassed(start, lengthMs, signal)
 }
 
-/** Heals all links and clocks, and brings every process back. */
+/** Brings back every process that the faults have left down or damaged. */
 async function heal(run: RealRun): Promise<void> {
-  const { field, links } = run
-  await links.healAllBut(baseLinks)
-  for (const name of field.parties) if (clockShiftOf(field.actor(name))) setClock(field.actor(name), {})
-  for (const name of field.validators) field.launchAs(name, undefined)
+  const { supervisor } = run
   // A bank notices an old store only when it submits its next record. The end of the run may interrupt this recovery.
-  field.onBehind = name => void bringBack(run, name).catch(unlessBug)
+  supervisor.onBehind = name => void bringBack(run, name).catch(unlessBug)
   // Skip members with a stolen key: they restart with their new key, and a start with the revoked one may take half a
   // minute to fail.
-  await Promise.all(field.parties.filter(name => !field.robbed.has(name)).map(name => bringBack(run, name)))
+  await Promise.all(supervisor.parties.filter(name => !supervisor.robbed.has(name)).map(name => bringBack(run, name)))
 }
 
 /** Counts the validators' traffic until the returned function is called, and then records it. */
-function recordTraffic({ field, recorder }: RealRun, cleanups: Cleanup[]): () => void {
+function recordTraffic({ supervisor, recorder }: RealRun, cleanups: Cleanup[]): () => void {
   const ending = new AbortController()
   cleanups.push(async () => ending.abort())
-  countTraffic(field, ending.signal, sent => recorder.see({ type: 'traffic', sent }))
+  countTraffic(supervisor, ending.signal, sent => recorder.see({ type: 'traffic', sent }))
   return () => ending.abort()
 }
 
@@ -310,7 +330,7 @@ async function conduct(run: RealRun, breaking: FaultPhase, cleanups: Cleanup[]):
   const since = performance.now()
   const decided = observer.nextDecision().then(() => performance.now() - since)
   // Without probes, the next verdict would have to wait until a user fills a token block, so flush the auditors.
-  if (manifest.load.probes === 0) flushAll(run.market).catch(unlessBug)
+  if (manifest.load.probes === 0) flushAll(run.networkClient).catch(unlessBug)
   const verdict = await atMost(nextVerdictLimitMs, decided)
   progress(
     verdict === undefined
@@ -356,12 +376,13 @@ export async function runReal(manifest: Manifest, options: EngineOptions, breaki
       startedAt,
       loadBeganAt: run.recorder.beganAt,
       durationMs: Math.round(performance.now() - start),
-      validators: run.field.validators,
+      validators: run.supervisor.validators,
       adversaries: run.adversaries,
       lost: [...run.lost],
       timeoutMs: manifest.network.timeout,
       redialCapMs: networkLimits.redialCapMs,
-      linkMs: manifest.network.delay + manifest.network.jitter + longestTravelMs(manifest),
+      linkMs: longestLinkMs(manifest),
+      graph: lastingGraphOf(manifest),
       zeroTime: run.recorder.zeroTime,
       history: run.recorder.history,
     }

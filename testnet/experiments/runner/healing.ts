@@ -2,7 +2,7 @@
 // recover or rejoin.
 
 import { join } from 'node:path'
-import { readConfig } from '../../../node/common/runtime/files.ts'
+import { readConfig } from '../../../node/platform/runtime/files.ts'
 import { againMs } from '../../load/shopper.ts'
 import { pause } from '../../shared/waiting.ts'
 import { banksLeftOut, lastStatementIn } from '../file/manifest.ts'
@@ -17,12 +17,12 @@ export const votingLimitMs = 15_000
  * If the process cannot be repaired, the run reports that and still checks the rules for it.
  */
 export async function bringBack(context: FaultContext, name: string): Promise<void> {
-  const { field, lost, progress, recorder } = context
-  await field.resume(name)
+  const { supervisor, lost, progress, recorder } = context
+  await supervisor.resume(name)
   // Do not retry a store that the process has already refused as damaged.
-  const known = field.problem(name)
-  const refusal = known !== undefined && damageCodes.has(known) ? known : (await field.start(name))?.code
-  if (!field.validators.includes(name)) {
+  const known = supervisor.problem(name)
+  const refusal = known !== undefined && damageCodes.has(known) ? known : (await supervisor.start(name))?.code
+  if (!supervisor.validators.includes(name)) {
     const last = refusal === 'store_behind' ? await recover(context, name) : refusal
     if (last) progress(`${name} does not start: ${last}`)
     return
@@ -33,10 +33,10 @@ export async function bringBack(context: FaultContext, name: string): Promise<vo
       return
     }
     progress(`${name} refuses its store: it gets an empty one`)
-    await field.restart(name, () => field.wipe(name))
+    await supervisor.restart(name, () => supervisor.wipe(name))
   }
   if (lost.has(name)) return
-  const state = await field.untilState(name, ['voting', 'standby', 'suspended', 'halted'], votingLimitMs)
+  const state = await supervisor.untilState(name, ['voting', 'standby', 'suspended', 'halted'], votingLimitMs)
   if (state !== 'suspended') return
   // Record the suspension here, because it may end before the observer has reconnected.
   recorder.see({ type: 'life', node: name, state, code: 'needs_rejoin' })
@@ -46,11 +46,11 @@ export async function bringBack(context: FaultContext, name: string): Promise<vo
 
 /** Waits for pending changes of certificates, and then repairs the parties that got an old store meanwhile. */
 export async function finishCertifying(context: FaultContext): Promise<void> {
-  const { field } = context
-  await field.whenCertified()
+  const { supervisor } = context
+  await supervisor.whenCertified()
   // an auditor cannot recover while its bank's certificate has expired
-  for (const name of field.parties)
-    if (['store_behind', 'unreachable'].includes(field.problem(name) ?? '')) await bringBack(context, name)
+  for (const name of supervisor.parties)
+    if (['store_behind', 'unreachable'].includes(supervisor.problem(name) ?? '')) await bringBack(context, name)
 }
 
 /**
@@ -58,19 +58,20 @@ export async function finishCertifying(context: FaultContext): Promise<void> {
  * store late, and exits.
  */
 export async function finishStoreChecks(context: FaultContext): Promise<void> {
-  const { field, lost, recorder } = context
+  const { supervisor, lost, recorder } = context
   const endsAt = performance.now() + votingLimitMs
-  for (const { name } of field.files.auditors) {
-    if (!field.replaced.has(name) || lost.has(name) || field.revoked.has(name)) continue
-    const status = () => field.get<{ readonly isStoreChecked: boolean }>(name, '/status')
+  for (const { name } of supervisor.files.auditors) {
+    if (!supervisor.replaced.has(name) || lost.has(name) || supervisor.revoked.has(name)) continue
+    const status = () => supervisor.get<{ readonly isStoreChecked: boolean }>(name, '/status')
     let told = await status()
     for (; told?.isStoreChecked === false && performance.now() < endsAt; told = await status()) await pause(againMs)
     // An auditor trusts nothing signed with its revoked key, so it may never notice the old store. Its operator must
     // start the recovery (docs/operators.md).
     const isBlind =
-      field.unrecovered.has(name) && recorder.history.some(event => event.type === 'revoked' && event.party === name)
+      supervisor.unrecovered.has(name) &&
+      recorder.history.some(event => event.type === 'revoked' && event.party === name)
     if (told && !isBlind) continue
-    await field.stop(name)
+    await supervisor.stop(name)
     if (told) await recover(context, name)
     await bringBack(context, name)
   }
@@ -78,11 +79,11 @@ export async function finishStoreChecks(context: FaultContext): Promise<void> {
 
 /** Has auditors recover again if a bank that their first recovery left out is now available. */
 export async function recoverWithAllBanks(context: FaultContext): Promise<void> {
-  const { field, manifest, recorder } = context
-  for (const { name } of field.files.auditors) {
+  const { supervisor, manifest, recorder } = context
+  for (const { name } of supervisor.files.auditors) {
     const wasWithout = lastStatementIn(manifest) === 'late' || banksLeftOut(manifest, name).length > 0
-    if (!wasWithout || !field.replaced.has(name) || !field.isRunning(name)) continue
-    await field.stop(name)
+    if (!wasWithout || !supervisor.replaced.has(name) || !supervisor.isRunning(name)) continue
+    await supervisor.stop(name)
     const refusal = await recover(context, name, [])
     if (refusal) recorder.see({ type: 'unfinished', what: `${name} does not recover with all banks: ${refusal}` })
   }
@@ -93,37 +94,37 @@ export async function recoverWithAllBanks(context: FaultContext): Promise<void> 
  * that fails.
  */
 async function recover(
-  { field, manifest, progress }: FaultContext,
+  { supervisor, manifest, progress }: FaultContext,
   name: string,
   without = banksLeftOut(manifest, name),
 ): Promise<string | undefined> {
-  if (field.robbed.has(name)) return 'its key is stolen'
+  if (supervisor.robbed.has(name)) return 'its key is stolen'
   progress(`${name} has an old store: it recovers`)
   // Never leave out the auditor's own bank: the auditor may have switched back to it.
-  const own = readConfig(join(field.actor(name).folder, 'config.json')).raw('bank')
+  const own = readConfig(join(supervisor.actor(name).folder, 'config.json')).raw('bank')
   const others = without.filter(bank => bank !== own)
-  field.launchAs(name, { options: ['--recover', ...others.flatMap(bank => ['--without', bank])] })
-  let refusal = await field.start(name)
+  supervisor.launchAs(name, { options: ['--recover', ...others.flatMap(bank => ['--without', bank])] })
+  let refusal = await supervisor.start(name)
   // A bank's copy may have a booking that was lost, unconfirmed, with an earlier store. Its operator then does without a copy.
   if (refusal?.message.includes('cannot be recovered')) {
-    field.wipe(name)
-    refusal = await field.start(name)
+    supervisor.wipe(name)
+    refusal = await supervisor.start(name)
   }
-  field.launchAs(name, undefined)
-  if (!refusal) field.unrecovered.delete(name)
+  supervisor.launchAs(name, undefined)
+  if (!refusal) supervisor.unrecovered.delete(name)
   return refusal?.code
 }
 
-async function rejoin({ field, recorder }: FaultContext, name: string): Promise<void> {
+async function rejoin({ supervisor, recorder }: FaultContext, name: string): Promise<void> {
   let problem: string | undefined
-  const refusal = await field.restart(name, async () => {
-    problem = await field.allowRejoin(name)
+  const refusal = await supervisor.restart(name, async () => {
+    problem = await supervisor.allowRejoin(name)
   })
   problem ??= refusal?.message
   if (problem === undefined) {
     // Wait until it votes again, which takes a final block beyond its old votes. Only then may the run destroy another
     // store.
-    await field.untilState(name, ['voting', 'halted'], votingLimitMs)
+    await supervisor.untilState(name, ['voting', 'halted'], votingLimitMs)
     return
   }
   recorder.see({ type: 'unfinished', what: `${name} had failed to rejoin: ${problem}` })

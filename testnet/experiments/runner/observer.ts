@@ -6,8 +6,8 @@ import { nodeEvents } from '../../../cli/terminal/node-events.ts'
 import type { SkipReason } from '../../../consensus/types.ts'
 import type { ListedBlock, NodeEvent } from '../../../node/validator/monitoring/http.ts'
 import { pause } from '../../shared/waiting.ts'
-import type { Field, NodeStatus } from './field.ts'
 import type { Recorder } from './recorder.ts'
+import type { NodeStatus, Supervisor } from './supervisor.ts'
 
 const sampleEveryMs = 500
 const pageSize = 100
@@ -24,7 +24,7 @@ export interface SeenBlock extends Omit<ListedBlock, 'time'> {
 /** What one node made final. */
 class NodeWatch {
   readonly name: string
-  readonly #field: Field
+  readonly #supervisor: Supervisor
   readonly #recorder: Recorder
   readonly #stopped: AbortSignal
   readonly #digests = new Map<number, string>()
@@ -38,7 +38,7 @@ class NodeWatch {
 
   constructor(
     name: string,
-    field: Field,
+    supervisor: Supervisor,
     recorder: Recorder,
     stopped: AbortSignal,
     onBlock: (block: ListedBlock) => void,
@@ -47,7 +47,7 @@ class NodeWatch {
     this.#onSkip = onSkip
     this.#onBlock = onBlock
     this.name = name
-    this.#field = field
+    this.#supervisor = supervisor
     this.#recorder = recorder
     this.#stopped = stopped
   }
@@ -55,7 +55,7 @@ class NodeWatch {
   async run(): Promise<void> {
     while (!this.#stopped.aborted) {
       try {
-        for await (const event of nodeEvents(this.#field.http(this.name), this.#stopped)) {
+        for await (const event of nodeEvents(this.#supervisor.http(this.name), this.#stopped)) {
           if (event.type === 'status') {
             // A new connection: the node may have restarted with another store, so read all its blocks again.
             this.#next = 1
@@ -103,7 +103,7 @@ class NodeWatch {
   async read(): Promise<void> {
     for (;;) {
       const from = this.#next
-      const page = await this.#field.get<ListedBlock[]>(
+      const page = await this.#supervisor.get<ListedBlock[]>(
         this.name,
         `/blocks?from=${from}&limit=${pageSize}`,
         pageLimitMs,
@@ -125,7 +125,7 @@ class NodeWatch {
 }
 
 export class Observer {
-  readonly #field: Field
+  readonly #supervisor: Supervisor
   readonly #recorder: Recorder
   readonly #adversaries: readonly string[]
   readonly #stop = new AbortController()
@@ -139,16 +139,16 @@ export class Observer {
   #decided = 0
   #waiting: (() => void)[] = []
 
-  constructor(field: Field, recorder: Recorder, adversaries: readonly string[]) {
-    this.#field = field
+  constructor(supervisor: Supervisor, recorder: Recorder, adversaries: readonly string[]) {
+    this.#supervisor = supervisor
     this.#recorder = recorder
     this.#adversaries = adversaries
     setMaxListeners(0, this.#stop.signal)
-    this.#watches = field.validators.map(
+    this.#watches = supervisor.validators.map(
       name =>
         new NodeWatch(
           name,
-          field,
+          supervisor,
           recorder,
           this.#stop.signal,
           block => this.#noteDecision(block),
@@ -189,16 +189,16 @@ export class Observer {
   async #sampleOnAndOn(): Promise<void> {
     for (let round = 0; !this.#stop.signal.aborted; round++) {
       const next = performance.now() + sampleEveryMs
-      await Promise.all(this.#field.parties.map(name => this.#sample(name)))
+      await Promise.all(this.#supervisor.parties.map(name => this.#sample(name)))
       if (round % 8 === 0) await this.readEvidence()
       await pause(next - performance.now(), this.#stop.signal)
     }
   }
 
   async #sample(name: string): Promise<void> {
-    const pid = this.#field.pid(name)
-    const isValidator = this.#field.validators.includes(name)
-    const status = pid !== undefined && isValidator ? await this.#field.status(name) : undefined
+    const pid = this.#supervisor.pid(name)
+    const isValidator = this.#supervisor.validators.includes(name)
+    const status = pid !== undefined && isValidator ? await this.#supervisor.status(name) : undefined
     if (status && !this.#adversaries.includes(name)) this.#noteSigned(name, status)
     if (status) this.#noteTimeout(name, status)
     const state = pid === undefined ? 'dead' : isValidator ? (status?.state ?? 'silent') : 'running'
@@ -239,12 +239,12 @@ export class Observer {
 
   /** Records the evidence that each honest validator holds against other validators. */
   async readEvidence(): Promise<void> {
-    for (const by of this.#field.validators) {
-      if (this.#adversaries.includes(by) || this.#field.pid(by) === undefined) continue
-      const list = await this.#field.get<{ guilty?: unknown }[]>(by, '/evidence')
+    for (const by of this.#supervisor.validators) {
+      if (this.#adversaries.includes(by) || this.#supervisor.pid(by) === undefined) continue
+      const list = await this.#supervisor.get<{ guilty?: unknown }[]>(by, '/evidence')
       for (const { guilty } of list ?? []) {
         const key = `${guilty} by ${by}`
-        if (this.#accused.has(key) || !this.#field.validators.includes(String(guilty))) continue
+        if (this.#accused.has(key) || !this.#supervisor.validators.includes(String(guilty))) continue
         this.#accused.add(key)
         this.#recorder.see({ type: 'accused', node: String(guilty), by })
       }

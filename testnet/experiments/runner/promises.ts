@@ -4,10 +4,10 @@ import * as path from 'node:path'
 import { PaymentStore } from '../../../node/auditor/authorization/payment-store.ts'
 import type { AuditPage } from '../../../node/auditor/reports/audit.ts'
 import { AccountStore } from '../../../node/bank/accounts/account-store.ts'
-import { ChannelStore } from '../../../node/common/channel/store.ts'
-import { atMost } from '../../../node/common/runtime/timers.ts'
-import type { Database } from '../../../node/common/storage/database.ts'
-import { openLevelDatabase } from '../../../node/common/storage/level-database.ts'
+import { ChannelStore } from '../../../node/extensions/channels/store.ts'
+import { atMost } from '../../../node/platform/runtime/timers.ts'
+import type { Database } from '../../../node/platform/storage/database.ts'
+import { openLevelDatabase } from '../../../node/platform/storage/level-database.ts'
 import { VendorStore } from '../../../node/till/store.ts'
 import type { PaymentEntry } from '../../../node/wallet/entries.ts'
 import { bytesEqual, bytesOfHex } from '../../../proto/bytes.ts'
@@ -79,13 +79,13 @@ async function lackingUnits(run: RealRun, folder: string, network: string): Prom
 const askingMs = 100
 
 /** Returns the transfers that a bank has confirmed, from the first page of each auditor's books. */
-async function confirmedBy({ field, market, manifest }: RealRun, bank: string) {
+async function confirmedBy({ supervisor, networkClient, manifest }: RealRun, bank: string) {
   // After a theft or a removal, "paid" may come from a thief or from an operator's ruling, not from the bank.
-  if (manifest.faults.some(({ action }) => action === 'stealKey') || field.removed.has(bank)) return []
-  const asked = [...market.auditors].map(async ([auditor, call]) => {
+  if (manifest.faults.some(({ action }) => action === 'stealKey') || supervisor.removed.has(bank)) return []
+  const asked = [...networkClient.auditors].map(async ([auditor, call]) => {
     const page = await atMost(askingMs, call<AuditPage>('POST', '/audit', { of: 'settlements' }).catch(unlessBug))
     // a recovery presumes some transfers to be paid
-    if (!page || page instanceof MupibError || field.replaced.has(auditor)) return []
+    if (!page || page instanceof MupibError || supervisor.replaced.has(auditor)) return []
     const paid = page.settlements!.filter(row => row.bank === bank && row.state === 'paid')
     return paid.map(({ payload }) => ({ auditor, payload }))
   })
@@ -99,7 +99,7 @@ async function confirmedBy({ field, market, manifest }: RealRun, bank: string) {
 async function readTransfers(run: RealRun, bank: string, network: string): Promise<void> {
   const confirmed = await confirmedBy(run, bank)
   if (confirmed.length === 0) return
-  const lacking = await reading(run.field.storeOf(bank), network, database => {
+  const lacking = await reading(run.supervisor.storeOf(bank), network, database => {
     const accounts = new AccountStore(database)
     return confirmed.flatMap(({ auditor, payload }) => {
       const payer = accounts.accountNamed('auditor', auditor)
@@ -113,8 +113,8 @@ async function readTransfers(run: RealRun, bank: string, network: string): Promi
 
 /** Compares the store of a stopped process with what that process told users and auditors. */
 export async function readPromises(run: RealRun, name: string): Promise<void> {
-  const { field, purchases, recorder } = run
-  const { kind, folder } = field.actor(name)
+  const { supervisor, purchases, recorder } = run
+  const { kind, folder } = supervisor.actor(name)
   const wallets = purchases.honest
   const [first] = wallets
   if (!first) return
@@ -126,7 +126,7 @@ export async function readPromises(run: RealRun, name: string): Promise<void> {
   const own = payments
     .filter(({ vendor, payment }) => name === (kind === 'vendor' ? vendor.name : payment.auditor))
     .map(entry => (liedAbout.has(entry.digest) ? { ...entry, authorization: undefined } : entry))
-  const lacking = await reading(field.storeOf(name), network, database => {
+  const lacking = await reading(supervisor.storeOf(name), network, database => {
     const [till, auditor] = [new VendorStore(database), new PaymentStore(database)]
     return own.flatMap(entry => (kind === 'vendor' ? lackingAtTill(till, entry) : lackingAtAuditor(auditor, entry)))
   })

@@ -4,14 +4,14 @@
 import { signingMsMax } from '../../../node/auditor/recovery/doubted-approvals.ts'
 import type { FrozenTransfer } from '../../../node/auditor/recovery/frozen-transfers.ts'
 import { openBankHome } from '../../../node/bank/home.ts'
-import { readPage } from '../../../node/common/http/client.ts'
-import { codeOf } from '../../../node/common/runtime/faults.ts'
-import { KeyedMutex } from '../../../node/common/runtime/mutex.ts'
-import { atMost } from '../../../node/common/runtime/timers.ts'
+import { readPage } from '../../../node/platform/http/client.ts'
+import { codeOf } from '../../../node/platform/runtime/faults.ts'
+import { KeyedMutex } from '../../../node/platform/runtime/mutex.ts'
+import { atMost } from '../../../node/platform/runtime/timers.ts'
 import { pauses } from '../../../node/till/retries.ts'
 import { storeLost } from '../../../proto/statements.ts'
 import { Accomplice } from '../../load/accomplice.ts'
-import type { Market } from '../../load/market.ts'
+import type { NetworkClient } from '../../load/network-client.ts'
 import { againMs, type Shopper, unlessBug } from '../../load/shopper.ts'
 import { WalletShopper } from '../../load/wallet-shopper.ts'
 import { jsonLines } from '../../network/logs.ts'
@@ -26,6 +26,7 @@ import { answerDigest } from '../load/probes.ts'
 import { flushingUntil } from '../load/purchase-load.ts'
 import { type BooksSeen, countMoney, flushAll, readBooks, readVerdicts } from './books.ts'
 import { drainChannels, readChannels } from './channel-load.ts'
+import { targetsOf } from './faults/index.ts'
 import { recoverWithAllBanks, votingLimitMs } from './healing.ts'
 import type { RealRun } from './real-run.ts'
 import { checkRemovedBank, type RemovedBank, readRemovedBank, ruleOn, ruleOnPerhapsPaid } from './removed-banks.ts'
@@ -42,18 +43,22 @@ const readsAtOnce = 4
 const bookReadsMax = 4
 const bookPauseMs = 2_000
 
-function marketOf({ market, field }: RealRun): Market {
-  const without = (gone: ReadonlySet<string>, all: Market['banks']) =>
+function networkClientOf({ networkClient, supervisor }: RealRun): NetworkClient {
+  const without = (gone: ReadonlySet<string>, all: NetworkClient['banks']) =>
     new Map([...all].filter(([name]) => !gone.has(name)))
-  return { ...market, banks: without(field.removed, market.banks), auditors: without(field.revoked, market.auditors) }
+  return {
+    ...networkClient,
+    banks: without(supervisor.removed, networkClient.banks),
+    auditors: without(supervisor.revoked, networkClient.auditors),
+  }
 }
 
 /** Returns the tills that still wait for an auditor after all payment deadlines have passed. */
-async function tillsWithOpenSales({ field, manifest }: RealRun): Promise<string[]> {
-  let tills = field.files.names.vendors.filter(name => !field.revoked.has(name))
+async function tillsWithOpenSales({ supervisor, manifest }: RealRun): Promise<string[]> {
+  let tills = supervisor.files.names.vendors.filter(name => !supervisor.revoked.has(name))
   await holdsWithin(manifest.load.deadline + 2 * pauses.capMs, againMs, async () => {
     const told = await Promise.all(
-      tills.map(name => field.get<{ presented: number; waiting: number }>(name, '/status')),
+      tills.map(name => supervisor.get<{ presented: number; waiting: number }>(name, '/status')),
     )
     tills = tills.filter((_, at) => told[at] && told[at].presented + told[at].waiting > 0)
     return tills.length === 0
@@ -75,12 +80,12 @@ function recoveryAheadMs({ manifest: { faults } }: RealRun, auditor: string): nu
  * declines everything would look healthy.
  */
 async function failedLastPurchases(run: RealRun): Promise<string[]> {
-  const { field, purchases, manifest } = run
-  const tills = field.files.names.vendors.filter(name => name !== tillName && !field.revoked.has(name))
+  const { supervisor, purchases, manifest } = run
+  const tills = supervisor.files.names.vendors.filter(name => name !== tillName && !supervisor.revoked.has(name))
   const users = purchases.honest.filter(
     ({ name, wallet: { home } }) =>
       !changesCertificate(manifest.faults, name) &&
-      ![home.own.bank, home.own.auditor].some(one => field.revoked.has(one)),
+      ![home.own.bank, home.own.auditor].some(one => supervisor.revoked.has(one)),
   )
   if (users.length === 0 || tills.length === 0) return []
   const aheadMs = Math.max(...users.map(({ wallet }) => recoveryAheadMs(run, wallet.home.own.auditor)))
@@ -91,7 +96,7 @@ async function failedLastPurchases(run: RealRun): Promise<string[]> {
     return turns.run(user, () => purchases.buyOnce(user, tills[at % tills.length]!))
   })
   const outcomes = await flushingUntil(Promise.all(buying), drainLimitMs, () =>
-    flushAll(marketOf(run), hopelessLimitMs),
+    flushAll(networkClientOf(run), hopelessLimitMs),
   )
   if (!outcomes) return ['purchases after the faults get no answer']
   // A thief's false declines lead users to spend tokens twice, which may block them. A search checks that they are
@@ -111,8 +116,9 @@ export async function settle(run: RealRun, isDeciding: boolean): Promise<BooksSe
   const { channels } = run.manifest.load
   progress('no more payments; what is open is finished')
   // If the ledger decides nothing, open payments cannot finish, so wait only briefly.
-  const limitMs = isDeciding ? drainLimitMs : hopelessLimitMs
-  const flush = (): Promise<boolean> => flushAll(marketOf(run), hopelessLimitMs)
+  // A wallet works off its backlog one ledger block at a time, and a block takes three delays of a link.
+  const limitMs = isDeciding ? drainLimitMs + 60 * run.manifest.network.delay : hopelessLimitMs
+  const flush = (): Promise<boolean> => flushAll(networkClientOf(run), hopelessLimitMs)
   const [isIdle] = await Promise.all([purchases.drain(limitMs, flush), probes.drain(limitMs)])
   const leave = (what: string): undefined => {
     progress(what)
@@ -120,32 +126,33 @@ export async function settle(run: RealRun, isDeciding: boolean): Promise<BooksSe
   }
   if (!isIdle) leave(['some payments stay open', ...purchases.honest.flatMap(user => user.unfinished())].join('; '))
   if (isIdle) for (const till of await tillsWithOpenSales(run)) leave(`${till} has open sales`)
-  if (run.field.removed.size > 0 && !(await atMost(drainLimitMs, purchases.whenDecided())))
+  if (run.supervisor.removed.size > 0 && !(await atMost(drainLimitMs, purchases.whenDecided())))
     leave('business with a removed member stays open')
   if (channels) {
     progress('channels come to their ends')
     if (!(await drainChannels(run, channels))) leave('some channels stay open')
     await readChannels(run).catch(error => {
-      if (!isBankRevoked(recorder) || !run.field.unrecovered.has('bank')) throw error
+      if (!isBankRevoked(recorder) || !run.supervisor.unrecovered.has('bank')) throw error
       leave(`the channels are not counted: ${unlessBug(error).message}`)
     })
   }
-  for (const step of isDeciding ? run.field.lastSteps : []) await step().catch(error => leave(unlessBug(error).message))
-  const removed = await readRemovedBank(run.field, run.manifest)
+  for (const step of isDeciding ? run.supervisor.lastSteps : [])
+    await step().catch(error => leave(unlessBug(error).message))
+  const removed = await readRemovedBank(run.supervisor, run.manifest)
   const rule = () =>
-    ruleOnPerhapsPaid(marketOf(run), run.field, removed).catch(error => leave(unlessBug(error).message))
+    ruleOnPerhapsPaid(networkClientOf(run), run.supervisor, removed).catch(error => leave(unlessBug(error).message))
   await rule()
-  let isFlushed = isDeciding && (await flushAll(marketOf(run)))
+  let isFlushed = isDeciding && (await flushAll(networkClientOf(run)))
   // Tills may still be restoring lost sales to an auditor, which freezes their transfers too.
   for (let left = bookReadsMax; isDeciding && !isFlushed && left > 0 && (await rule()); left--)
-    isFlushed = await flushAll(marketOf(run))
+    isFlushed = await flushAll(networkClientOf(run))
   const checked = Promise.all(purchases.honest.map(user => user.checkRestored()))
   // a till may still bring back a lost sale, whose tokens stay unchecked while they are queued
   if (!(await flushingUntil(checked, limitMs, flush))) leave('a restored wallet has unchecked tokens')
   // Make the last purchases only if the file sets `rest`, because they count in the run's figures.
   if (isIdle && isFlushed && run.manifest.phases.rest !== undefined) {
     for (const failure of await failedLastPurchases(run)) leave(failure)
-    isFlushed = await flushAll(marketOf(run))
+    isFlushed = await flushAll(networkClientOf(run))
   }
   if (!(await allCaughtUp(run))) progress('some validators do not catch up')
   if (isDeciding) for (const name of await notVoting(run)) leave(`${name} does not vote`)
@@ -153,7 +160,7 @@ export async function settle(run: RealRun, isDeciding: boolean): Promise<BooksSe
   recorder.see({ type: 'phase', phase: 'settled' })
   await finalReads(run)
   const since = recorder.now - Date.now()
-  for (const { at, ...verdict } of await readVerdicts(marketOf(run))) recorder.see(verdict, at + since)
+  for (const { at, ...verdict } of await readVerdicts(networkClientOf(run))) recorder.see(verdict, at + since)
   if (!isFlushed) return leave('an auditor has open transfers: the books are not counted')
   return agreedBooks(run, removed).catch(error => leave(`the books are not counted: ${unlessBug(error).message}`))
 }
@@ -164,7 +171,7 @@ export async function settle(run: RealRun, isDeciding: boolean): Promise<BooksSe
  */
 async function payDoubted(run: RealRun, removed: RemovedBank | undefined): Promise<void> {
   const { faults, load } = run.manifest
-  for (const [name, auditor] of marketOf(run).auditors) {
+  for (const [name, auditor] of networkClientOf(run).auditors) {
     if (!changesCertificate(faults, name) || !faults.some(fault => isLossOf(name, fault) || isImpostorOf(name, fault)))
       continue
     const listed = await auditor<Omit<FrozenTransfer, 'amount' | 'received'>[]>('GET', '/frozen')
@@ -182,9 +189,9 @@ async function payDoubted(run: RealRun, removed: RemovedBank | undefined): Promi
  * Returns the sales on which a thief's lie has left till and auditor in lasting disagreement, and which the till has
  * logged for its vendor.
  */
-function disputedSales({ field, recorder }: RealRun): Set<string> {
+function disputedSales({ supervisor, recorder }: RealRun): Set<string> {
   const liedAbout = liedAboutIn(recorder)
-  const tills = liedAbout.size > 0 ? field.files.vendors : []
+  const tills = liedAbout.size > 0 ? supervisor.files.vendors : []
   const isFinal = (reason: string): boolean => reason !== storeLost && reason !== thiefsReason
   const told = tills
     .flatMap(({ logFile }) => jsonLines<Record<'event' | 'payment' | 'reason', string>>(logFile))
@@ -198,63 +205,82 @@ async function agreedBooks(run: RealRun, removed: RemovedBank | undefined): Prom
   for (let attempt = 1; ; attempt++) {
     const height = run.observer.blocks.reduce((most, block) => Math.max(most, block.height), 0)
     const excused = {
-      revoked: run.field.revoked,
+      revoked: run.supervisor.revoked,
       doubted: doubtedIn(run.recorder),
+      recovered: new Set(
+        run.manifest.faults.filter(({ action }) => action === 'oldSnapshot' || action === 'wipe').flatMap(targetsOf),
+      ),
       disputed: disputedSales(run),
       isMisled: liedAboutIn(run.recorder).size > 0,
     }
-    const all = await readBooks(marketOf(run), purchases, excused, signal)
+    const all = await readBooks(networkClientOf(run), purchases, excused, signal)
     // A till cannot recover lost sales, so skip the accounts of its deliveries.
     const isLost = ({ name }: { readonly name: string }): boolean =>
       [...lost].some(till => name.startsWith(`${till} has delivered`))
     const accounts = all.accounts.filter(account => !isLost(account))
-    if (removed) accounts.push(...(await checkRemovedBank(marketOf(run), run.field, removed)))
+    if (removed) accounts.push(...(await checkRemovedBank(networkClientOf(run), run.supervisor, removed)))
     const books = { ...all, height, accounts }
     const isAgreed = books.accounts.every(({ left, right, fault }) => left === right && fault === undefined)
     if (isAgreed || attempt === bookReadsMax) return books
     await pause(bookPauseMs, signal)
     await payDoubted(run, removed)
-    await ruleOnPerhapsPaid(marketOf(run), run.field, removed)
+    await ruleOnPerhapsPaid(networkClientOf(run), run.supervisor, removed)
     if (attempt === bookReadsMax - 1) await recoverWithAllBanks(run)
   }
 }
 
-const honestOf = ({ field, adversaries }: RealRun): string[] =>
-  field.validators.filter(name => !adversaries.includes(name))
+const honestOf = ({ supervisor, adversaries }: RealRun): string[] =>
+  supervisor.validators.filter(name => !adversaries.includes(name))
 
-const stayingOf = (run: RealRun): string[] => honestOf(run).filter(name => !run.field.retired.has(name))
+const stayingOf = (run: RealRun): string[] => honestOf(run).filter(name => !run.supervisor.retired.has(name))
 
 /**
  * Returns the honest validators that follow without voting. They reach every height, so no other check would notice.
  */
 async function notVoting(run: RealRun): Promise<string[]> {
   const names = honestOf(run).filter(name => !run.lost.has(name))
-  const states = await Promise.all(names.map(name => run.field.untilState(name, ['voting', 'halted'], votingLimitMs)))
+  const states = await Promise.all(
+    names.map(name => run.supervisor.untilState(name, ['voting', 'halted'], votingLimitMs)),
+  )
   return names.filter((_, at) => states[at] === undefined)
 }
 
 async function allCaughtUp(run: RealRun): Promise<boolean> {
-  const { field, lost } = run
-  const names = stayingOf(run).filter(name => !lost.has(name) || field.isRunning(name))
+  const { supervisor, lost } = run
+  const names = stayingOf(run).filter(name => !lost.has(name) || supervisor.isRunning(name))
   return holdsWithin(catchUpLimitMs, 100, async () => {
-    const heights = await Promise.all(names.map(async name => (await field.status(name))?.height))
+    const heights = await Promise.all(names.map(async name => (await supervisor.status(name))?.height))
     return heights.every(height => height !== undefined && height === heights[0])
   })
 }
 
-/** Counts the views that pass while nobody asks for anything. */
+/** Most times that a rest is watched. */
+const restsMax = 3
+
+/**
+ * Counts the views that pass while nobody asks for anything. A bank also submits records of its own accord, such as the
+ * one that expires tokens. If a record is decided meanwhile, that was no rest, and the watch begins again.
+ */
 async function watchRest(run: RealRun): Promise<void> {
-  const { field, recorder, manifest, signal } = run
+  const { supervisor, observer, recorder, manifest, signal } = run
   const { rest: ms } = manifest.phases
   if (ms === undefined) return
-  const statuses = () => Promise.all(stayingOf(run).map(name => field.status(name)))
-  const before = await statuses()
-  await pause(ms, signal)
-  const after = await statuses()
-  for (const [at, node] of stayingOf(run).entries()) {
-    const [from, to] = [before[at], after[at]]
-    if (from && to)
-      recorder.see({ type: 'rest', node, view: to.view, views: to.view - from.view, ms, pending: to.pendingRecords })
+  const statuses = () => Promise.all(stayingOf(run).map(name => supervisor.status(name)))
+  for (let attempt = 1; ; attempt++) {
+    const before = await statuses()
+    await pause(ms, signal)
+    const after = await statuses()
+    // A pending record may be about to be decided.
+    if (after.some(status => status?.pendingRecords)) await pause(manifest.network.timeout, signal)
+    const begunAt = Math.max(...before.map(status => status?.height ?? 0))
+    const wasBusy = observer.blocks.some(({ height, records }) => height > begunAt && records.length > 0)
+    if (wasBusy && attempt < restsMax) continue
+    for (const [at, node] of stayingOf(run).entries()) {
+      const [from, to] = [before[at], after[at]]
+      if (from && to)
+        recorder.see({ type: 'rest', node, view: to.view, views: to.view - from.view, ms, pending: to.pendingRecords })
+    }
+    return
   }
 }
 
@@ -284,43 +310,43 @@ const acknowledgedIn = ({ recorder }: RealRun): string[] => [
 
 /** Asks every honest node for the newest of the records that clients had certified answers to. */
 async function finalReads(run: RealRun): Promise<void> {
-  const { field, recorder } = run
+  const { supervisor, recorder } = run
   const records = acknowledgedIn(run).slice(-readsMax).reverse()
   const read = async (node: string, record: string): Promise<void> => {
-    const told = await ask(field.http(node), record)
+    const told = await ask(supervisor.http(node), record)
     if (told) recorder.see({ type: 'read', node, record, ...told })
   }
-  const running = honestOf(run).filter(name => field.isRunning(name))
+  const running = honestOf(run).filter(name => supervisor.isRunning(name))
   await forAll(running, node => forAll(records, record => read(node, record), readsAtOnce))
 }
 
 /** Reads from a node's store the acknowledged records that it was not asked for, or did not answer for. */
 async function readTheRest(run: RealRun, node: string): Promise<void> {
-  const { field, recorder } = run
+  const { supervisor, recorder } = run
   const told = new Set(
     recorder.history.flatMap(event => (event.type === 'read' && event.node === node ? [event.record] : [])),
   )
   const rest = acknowledgedIn(run).filter(record => !told.has(record))
   if (rest.length === 0) return
-  for (const [record, told] of await readAnswers(field.actor(node), rest))
+  for (const [record, told] of await readAnswers(supervisor.actor(node), rest))
     recorder.see({ type: 'read', node, record, ...told })
 }
 
 /** Stops everything, reads the stores, and completes the history. */
 export async function finishReading(run: RealRun, books: BooksSeen | undefined): Promise<void> {
-  const { field, observer, recorder, network, purchases, probes, progress } = run
+  const { supervisor, observer, recorder, network, purchases, probes, progress } = run
   await observer.end()
   await probes.close()
   await purchases.close()
   readLogs(run)
   progress('all processes stop; their stores are read')
-  await field.end()
-  await field.stopAll()
+  await supervisor.end()
+  await supervisor.stopAll()
   await network.stop()
   let chain: StoredChain | undefined
   let best = 0
   for (const name of honestOf(run)) {
-    const actor = field.actor(name)
+    const actor = supervisor.actor(name)
     const seen = await readStore(actor, text => recorder.see({ type: 'bug', node: name, text }))
     recorder.see(seen)
     if (seen.check === 'sound') await readTheRest(run, name)
@@ -353,15 +379,19 @@ export async function finishReading(run: RealRun, books: BooksSeen | undefined):
   recorder.see({ type: 'phase', phase: 'ends' })
 }
 
-/** Blocks as nodes showed them, with the verdicts that the chain gives their records. */
+/** Blocks as nodes showed them, with the token blocks of their batches and the verdicts that the chain gives them. */
 function writeFinals({ observer, recorder }: RealRun, chain: StoredChain | undefined): void {
   const verdictsOf = new Map(chain?.records.map(({ digest, verdicts }) => [digest, verdicts]))
   for (const { at, ...block } of observer.blocks) {
     const verdicts = { '11': 0, '01': 0, '10': 0, '00': 0 }
-    for (const record of block.records)
+    const records = block.records.flatMap(record => chain?.withBatched.get(record) ?? record)
+    for (const record of records)
       for (const [verdict, count] of Object.entries(verdictsOf.get(record) ?? {}))
         verdicts[verdict as keyof typeof verdicts] += count
-    recorder.see({ type: 'final', ...block, verdicts } as Omit<Extract<HistoryEvent, { type: 'final' }>, 'at'>, at)
+    recorder.see(
+      { type: 'final', ...block, records, verdicts } as Omit<Extract<HistoryEvent, { type: 'final' }>, 'at'>,
+      at,
+    )
   }
 }
 
@@ -375,12 +405,12 @@ function neverLoggedIn(history: readonly HistoryEvent[]): ReadonlySet<string | u
 }
 
 /** Fatal lines and bugs in the logs of honest processes. */
-function readLogs({ field, recorder, adversaries }: RealRun): void {
+function readLogs({ supervisor, recorder, adversaries }: RealRun): void {
   const fatal = 60
   const neverLogged = neverLoggedIn(recorder.history)
-  const { redemptionMs } = openBankHome(field.files.dir).own
-  for (const name of field.parties.filter(party => !adversaries.includes(party))) {
-    for (const line of jsonLines(field.actor(name).logFile)) {
+  const { redemptionMs } = openBankHome(supervisor.files.dir).own
+  for (const name of supervisor.parties.filter(party => !adversaries.includes(party))) {
+    for (const line of jsonLines(supervisor.actor(name).logFile)) {
       const { level, msg, event, finding, payload, faults, publication, time, err, error, leader, reason } = line as {
         leader?: string
         reason?: string

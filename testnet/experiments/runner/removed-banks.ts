@@ -5,12 +5,12 @@ import { writeLastStatement } from '../../../cli/bank/last-statement.ts'
 import type { WoundUp } from '../../../node/auditor/recovery/bank-wind-up.ts'
 import type { FrozenTransfer } from '../../../node/auditor/recovery/frozen-transfers.ts'
 import { type AuditPage, type SettledRow, wholeAudit } from '../../../node/auditor/reports/audit.ts'
-import { withStore } from '../../../node/bank/accounts/books.ts'
 import { openBankHome } from '../../../node/bank/home.ts'
-import { type Market, type Operator, statementAt } from '../../load/market.ts'
+import { withStore } from '../../../node/extensions/bank.ts'
+import { type NetworkClient, type Operator, statementAt } from '../../load/network-client.ts'
 import { lastStatementIn, type Manifest } from '../file/manifest.ts'
 import type { MoneySeen } from '../history.ts'
-import type { Field } from './field.ts'
+import type { Supervisor } from './supervisor.ts'
 
 export interface RemovedBank {
   readonly name: string
@@ -20,21 +20,23 @@ export interface RemovedBank {
 }
 
 /** Stops a bank that was removed, and gives each auditor its last statement. */
-export async function handOverLastStatements(field: Field, bank: string): Promise<void> {
-  await field.stop(bank)
-  for (const { name, folder } of field.files.auditors)
-    await field.exclusive(bank, () => writeLastStatement(field.actor(bank).folder, name, folder))
+export async function handOverLastStatements(supervisor: Supervisor, bank: string): Promise<void> {
+  await supervisor.stop(bank)
+  for (const { name, folder } of supervisor.files.auditors)
+    await supervisor.exclusive(bank, () => writeLastStatement(supervisor.actor(bank).folder, name, folder))
 }
 
 /** Stops the bank that was removed, if there is one, and reads its store. */
-export async function readRemovedBank(field: Field, manifest: Manifest): Promise<RemovedBank | undefined> {
-  const removed = field.files.banks.find(({ name }) => field.removed.has(name))
+export async function readRemovedBank(supervisor: Supervisor, manifest: Manifest): Promise<RemovedBank | undefined> {
+  const removed = supervisor.files.banks.find(({ name }) => supervisor.removed.has(name))
   if (!removed) return undefined
   const when = lastStatementIn(manifest)
-  await (when === 'late' ? handOverLastStatements(field, removed.name) : field.stop(removed.name))
+  await (when === 'late' ? handOverLastStatements(supervisor, removed.name) : supervisor.stop(removed.name))
   return withStore(openBankHome(removed.folder), async ({ accounts }) => {
     const paid = new Set<string>()
-    for (const payer of field.files.names.auditors.flatMap(auditor => accounts.accountNamed('auditor', auditor) ?? []))
+    for (const payer of supervisor.files.names.auditors.flatMap(
+      auditor => accounts.accountNamed('auditor', auditor) ?? [],
+    ))
       for (const { signed } of await accounts.transfersOf(payer, undefined, Number.POSITIVE_INFINITY))
         if (signed.statement.amount > 0n) paid.add(signed.statement.payload)
     return { name: removed.name, paid, hasLastStatement: when !== undefined }
@@ -52,13 +54,13 @@ export function ruleOn(auditor: Operator, payment: string, removed: RemovedBank 
  * transfers are expected only after a bank's removal or an auditor's lost store.
  */
 export async function ruleOnPerhapsPaid(
-  { files, auditors }: Market,
-  field: Field,
+  { files, auditors }: NetworkClient,
+  supervisor: Supervisor,
   removed: RemovedBank | undefined,
 ): Promise<boolean> {
   let count = 0
   for (const [name, auditor] of auditors) {
-    if (files.banks.length === 1 || !(removed || field.replaced.has(name))) continue
+    if (files.banks.length === 1 || !(removed || supervisor.replaced.has(name))) continue
     if (removed?.hasLastStatement) {
       const { confirmed, released, left } = await auditor<WoundUp>('POST', '/wind-up', {
         bank: removed.name,
@@ -76,8 +78,8 @@ export async function ruleOnPerhapsPaid(
 
 /** Compares the removed bank's transfers with those of the other bank and with the auditors' books. */
 export async function checkRemovedBank(
-  { bank, auditors }: Market,
-  field: Field,
+  { bank, auditors }: NetworkClient,
+  supervisor: Supervisor,
   { name, paid, hasLastStatement }: RemovedBank,
 ): Promise<MoneySeen['books']> {
   const { accounts } = await bank<{ accounts: Record<'key' | 'role', string>[] }>('GET', '/accounts')
@@ -88,7 +90,7 @@ export async function checkRemovedBank(
     .map(({ reference }) => reference)
   // Without a last statement, an auditor that has lost its store assumes that the transfers shown by tills are paid
   // (docs/design/recovery.md), so skip it.
-  const whole = [...auditors].filter(([auditor]) => hasLastStatement || !field.replaced.has(auditor))
+  const whole = [...auditors].filter(([auditor]) => hasLastStatement || !supervisor.replaced.has(auditor))
   const unpaid = (await Promise.all(whole.map(([, auditor]) => settlementsOf(auditor))))
     .flat()
     .filter(row => row.bank === name && row.state === 'paid' && row.transfer !== '0' && !paid.has(row.payload))

@@ -92,6 +92,7 @@ export const trustQuantities = [
   },
   { of: 'meanBlockSize', head: 'mean W', title: 'Mean block size W', unit: 'tokens' },
   { of: 'waitedShare', head: 'share that waits', title: 'Purchases that wait', unit: 'share' },
+  { of: 'deficit', head: 'deficit', title: "The auditor's deficit", unit: 'minor units' },
 ] as const
 
 export const allQuantities = [...quantities, ...trustQuantities]

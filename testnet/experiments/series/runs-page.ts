@@ -1,5 +1,7 @@
 // The page of many runs: what went wrong, the charts, the means of a sweep, and every run with the command that repeats it.
-import { groupBy } from '../../../node/common/runtime/lists.ts'
+import { groupBy } from '../../../node/platform/runtime/lists.ts'
+import { counted } from '../../../proto/formatting.ts'
+import { captioned } from '../../shared/chart.ts'
 import { escapeText } from '../../shared/drawing.ts'
 import { environmentText } from '../../shared/environment.ts'
 import { runFiles } from '../folder.ts'
@@ -68,11 +70,11 @@ export function runsPage(report: RunsReport | SweepReport, charts: Iterable<stri
   return pageOf(
     parameter === undefined ? experiment : `${experiment}: ${parameter}`,
     `<h1>${escapeText(title)}</h1>
-<p><span class="badge ${outcome}">${outcome}</span> ${runs.length} runs of <code>${escapeText(experiment)}</code>${over}.
+<p><span class="badge ${outcome}">${outcome}</span> ${counted(runs.length, 'run')} of <code>${escapeText(experiment)}</code>${over}.
 Again: <code>${escapeText(command)}</code></p>
 ${troublesOf(report)}
 ${report.hasProbes ? `<p class="note">${escapeText(probesNote)}</p>` : ''}
-${[...charts].join('\n')}
+${[...charts].map(captioned).join('\n')}
 ${means === '' ? '' : `<h2>Means over the seeds, with 95 % intervals</h2>\n${means}`}
 <h2>All runs</h2>
 ${all}

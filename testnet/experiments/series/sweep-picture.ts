@@ -8,11 +8,15 @@ import { parameterPath } from '../file/settings.ts'
 import { type Quantity, quantities, trustQuantities } from './quantities.ts'
 import { isUnknown, type SweepReport, unknownNote } from './sweep.ts'
 
-/** A value's place on an axis: a number, or a time in milliseconds; undefined for words. */
-function placeOf(value: string): number | undefined {
-  const [, count, unit] = /^([+-]?\d+(?:\.\d+)?)(ms|s|m|h)?$/.exec(value) ?? []
-  return count === undefined ? undefined : Number(count) * unitsMs[unit ?? 'ms']!
+/** Reads a swept value that is a time; undefined for any other. */
+export function millisecondsOf(value: string): number | undefined {
+  const [, count, unit] = /^([+-]?\d+(?:\.\d+)?)(ms|s|m|h)$/.exec(value) ?? []
+  return unit === undefined ? undefined : Number(count) * unitsMs[unit]!
 }
+
+/** A value's place on an axis: a number, or a time in milliseconds; undefined for words. */
+const placeOf = (value: string): number | undefined =>
+  /^[+-]?\d+(\.\d+)?$/.test(value) ? Number(value) : millisecondsOf(value)
 
 /** Places of all values: their sizes if all have one, else their order. */
 export function placesOf(values: readonly string[]): Map<string, number> {

@@ -8,7 +8,8 @@ import { buildReport } from '../report/build.ts'
 import { seedsReport } from '../seeds.ts'
 import { seedsText, sweepText } from '../summary.ts'
 import { trialOf } from '../trial.ts'
-import { curveChart } from './curve.ts'
+import { allQuantities } from './quantities.ts'
+import { curveChart } from './runs-folder.ts'
 import { runsPage } from './runs-page.ts'
 import { addSweep, sweepReport, sweepTrials, valueFolder } from './sweep.ts'
 import { sweepCharts } from './sweep-picture.ts'
@@ -36,6 +37,8 @@ const measured = (change: Partial<Measures>): RunResult => ({
     messagesPerBlock: 27,
     bytesPerBlock: 5_000,
     loss: 40,
+    withheld: 55,
+    deficit: 3,
     meanWaitMs: 12.5,
     waitedShare: 0.125,
     meanBlockSize: 18,
@@ -81,7 +84,7 @@ describe('a sweep', () => {
       value === '7' ? { outcome: 'unknown' } : { finalityMeanMs: seed ** 3 },
     )
     expect(sweepText(unsure, 'out')).toMatch(/^4 .* 12 .* 3 of 3\n7 +0 of 3$/m)
-    expect(meansCsv(unsure)).toMatch(/^4,finalityMeanMs,12,0,45\.\d+,3$/m)
+    expect(meansCsv(unsure)).toMatch(/^4,finality_mean_ms,12,0,45\.\d+,3$/m)
   })
 
   it('refuses a key that is also set', () => {
@@ -105,12 +108,37 @@ describe('a sweep', () => {
   it('is a table for others to read', () => {
     const lines = runsCsv(report).trimEnd().split('\n')
     expect(lines[0]).toBe(
-      'network.validators,seed,outcome,purchases_due,purchases_sent,purchases_delivered,purchases_declined,latency_p50_ms,latency_p99_ms,tokens_per_s,recovery_ms,recovery_bound_ms,trace_hash,block_period_ms,finality_ms,verdict_p50_ms,messages_per_block,bytes_per_block,finality_mean_ms,verdict_mean_ms,loss,wait_mean_ms,waited_share,w_mean',
+      'network.validators,seed,outcome,purchases_due,purchases_sent,purchases_delivered,purchases_declined,latency_p50_ms,latency_p99_ms,tokens_per_s,recovery_ms,recovery_bound_ms,trace_hash,block_period_ms,finality_ms,verdict_p50_ms,messages_per_block,bytes_per_block,finality_mean_ms,verdict_mean_ms,loss,wait_mean_ms,waited_share,w_mean,withheld,deficit',
     )
     expect(lines[4]).toBe(
-      '7,1,pass,30,29,25,4,20,90,143.857,400,3000,abc,104,155,207,27,5000,160.5,310,40,12.5,0.125,18',
+      '7,1,pass,30,29,25,4,20,90,143.857,400,3000,abc,104,155,207,27,5000,160.5,310,40,12.5,0.125,18,55,3',
     )
-    expect(lines[8]).toBe('10,2,fail,30,29,25,4,20,90,102,,3000,abc,104,155,207,27,5000,160.5,310,40,12.5,0.125,18')
+    expect(lines[8]).toBe(
+      '10,2,fail,30,29,25,4,20,90,102,,3000,abc,104,155,207,27,5000,160.5,310,40,12.5,0.125,18,55,3',
+    )
+  })
+
+  it.each([
+    ['delay=0.5ms,2s', 'network.delay_ms', ['0.5', '2000']],
+    ['bandwidth=500kbit,1.5Gbit', 'network.bandwidth_bits_per_s', ['500000', '1500000000']],
+  ])('has the values of %s as numbers in every table', (parameter, column, numbers) => {
+    const sweep = swept(parameter, () => ({}))
+    const results = sweep.runs.map(() => measured({}))
+    for (const table of [runsCsv(sweep), meansCsv(sweep), seriesCsv(sweep, results)]) {
+      const lines = table
+        .trimEnd()
+        .split('\n')
+        .map(line => line.split(','))
+      expect([...new Set(lines.map(cells => cells.at(-1)))]).toEqual([column, ...numbers])
+      expect([...new Set(lines.map(cells => cells[0]))]).toEqual([sweep.parameter, ...sweep.values])
+    }
+  })
+
+  it('keeps a small negative value a number, and names the means like the columns of runs', () => {
+    expect(runsCsv({ ...report, runs: [{ ...report.runs[0]!, value: '-0.0001' }] })).toContain('\n-0.0001,1,pass')
+    const quantities = meansCsv(report).match(/(?<=^4,)\w+/gm)!
+    expect(quantities).toHaveLength(allQuantities.length)
+    expect(runsCsv(report).split(/[,\n]/)).toEqual(expect.arrayContaining(quantities))
   })
 
   it('is charts with a dot for each run, and a page that needs nothing else', () => {
@@ -121,7 +149,7 @@ describe('a sweep', () => {
     }
     // nine runs each, recovery with eight; three means in each line; one entry of the legend for each line
     expect(charts.map(chart => chart.match(/<circle/g)!.length)).toEqual([
-      4 * 12 + 1,
+      5 * 12 + 1,
       13,
       13,
       13,
@@ -130,6 +158,9 @@ describe('a sweep', () => {
     ])
     const page = runsPage(report, charts)
     expect(charts.filter(chart => !page.includes(chart))).toEqual([])
+    // A chart's file has no caption drawn in, so the page prints it.
+    expect(charts.join()).not.toMatch(/<text[^>]*>[^<]*(calm:|bands)/)
+    expect(page.match(/<figcaption>simulated; seeds 1 to 3/g)).toHaveLength(charts.length)
     expect(page).toContain('I1 &lt;broken&gt;')
     expect(page).not.toMatch(/<script|https?:\/\/(?!www\.w3\.org)|\ssrc=|url\(/)
   })

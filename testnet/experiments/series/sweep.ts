@@ -8,7 +8,7 @@ import { type Path, pathText } from '../file/schema.ts'
 import { readSetting, type Setting } from '../file/settings.ts'
 import { workFolders } from '../folder.ts'
 import type { Experiment } from '../library.ts'
-import { type RunResult, type RunsReport, runsOf } from '../measures.ts'
+import { type RunResult, type RunsReport, runsOf, worstOf } from '../measures.ts'
 import type { EngineName } from '../support.ts'
 import { type Trial, trialOf } from '../trial.ts'
 import { allQuantities, type Quantities, type Quantity } from './quantities.ts'
@@ -123,6 +123,7 @@ export function sweepReport(
   return {
     format: 'mupib-sweep/1',
     ...report,
+    // A sweep compares its values, so one inconclusive run makes the whole sweep inconclusive.
     outcome: worstOf(report.runs),
     parameter: pathText(first.path),
     values: first.values,
@@ -137,10 +138,6 @@ export function sweepReport(
     ),
   }
 }
-
-/** A sweep compares its values, so one inconclusive run makes the whole sweep inconclusive. */
-const worstOf = (runs: RunsReport['runs']): RunsReport['outcome'] =>
-  (['fail', 'unknown'] as const).find(bad => runs.some(({ outcome }) => outcome === bad)) ?? 'pass'
 
 /** Sums up each quantity over the runs of each point. */
 const byPoint = <T>(

@@ -1,23 +1,50 @@
 // Many runs as CSV files for other programs: a line for each run, and one for each interval of each run.
 // docs/reference/experiment-files.md shows the doc comments of the columns.
-import { csv } from '../../../node/common/runtime/csv.ts'
+import { rounded } from '../../../cli/terminal/statistics.ts'
+import { csv } from '../../../node/platform/runtime/csv.ts'
+import { bandwidthPattern, bytesPerSecondOf } from '../../network/fault-proxy/geography.ts'
 import type { Measures, RunResult, RunsReport } from '../measures.ts'
-import { allQuantities } from './quantities.ts'
-import { type SweepReport, sweptColumns } from './sweep.ts'
+import type { Quantity } from './quantities.ts'
+import { type SweepPoint, type SweepReport, sweptColumns } from './sweep.ts'
+import { millisecondsOf } from './sweep-picture.ts'
+
+type Figures = Readonly<Record<string, string | number | null | undefined>>
 
 const digits = 3
 
-/** The values of a sweep are kept as they were typed. A negative number must not be written as text. */
-const cellOf = (value = ''): string | number => (/^-\d+(\.\d{1,3})?$/.test(value) ? Number(value) : value)
+/** The units of swept values: the suffix of the column that has them as numbers, and how a value is read. */
+const units: readonly (readonly [string, (value: string) => number | undefined])[] = [
+  ['ms', millisecondsOf],
+  ['bits_per_s', value => (bandwidthPattern.test(value) ? 8 * bytesPerSecondOf(value) : undefined)],
+]
 
-/** Returns the columns that identify a run: the swept values, if any, and the seed. */
-const keysOf = ({ parameter, secondParameter, runs }: RunsReport, at: number) => ({
-  ...(parameter === undefined ? {} : { [parameter]: cellOf(runs[at]!.value) }),
-  ...(secondParameter === undefined ? {} : { [secondParameter]: cellOf(runs[at]!.secondValue) }),
-  seed: runs[at]!.seed,
-})
+/**
+ * Formats lines of figures. Each begins with its swept values as they were typed, and ends with those that have a unit
+ * as numbers.
+ */
+function tableOf(report: RunsReport, lines: readonly (readonly [Partial<SweepPoint>, Figures])[]): string {
+  const keys = sweptColumns(report)
+  const numeric = keys.flatMap(({ head, cell }) =>
+    units
+      .filter(([, read]) => report.runs.some(run => read(cell(run)) !== undefined))
+      .map(([unit, read]) => ({ head: `${head}_${unit}`, cell: (point: Partial<SweepPoint>) => read(cell(point)) })),
+  )
+  return csv(
+    lines.map(([point, figures]) =>
+      Object.fromEntries([
+        // The writer would mark a negative number as text, if it came as a string.
+        ...keys.map(({ head, cell }) => [head, /^-[\d.]+$/.test(cell(point)) ? Number(cell(point)) : cell(point)]),
+        ...Object.entries(figures).map(([head, one]) => [head, typeof one === 'number' ? rounded(one, digits) : one]),
+        ...numeric.map(({ head, cell }) => [head, cell(point)]),
+      ]),
+    ),
+  )
+}
 
-const runColumns = (run: Measures) => ({
+/** A run's measures, or the means of a sweep's point, which has only the quantities. */
+type Measured<Value> = Readonly<Record<Quantity, Value>> & Partial<Omit<Measures, Quantity>>
+
+const runColumns = <Value>(run: Measured<Value>) => ({
   /** `pass`, `fail` or `unknown`. */
   outcome: run.outcome,
   /** Purchases that the load asked for. */
@@ -62,6 +89,10 @@ const runColumns = (run: Measures) => ({
   waited_share: run.waitedShare,
   /** Its `trust.meanBlockSize`. */
   w_mean: run.meanBlockSize,
+  /** What all auditors withheld from vendors, in minor units. */
+  withheld: run.withheld,
+  /** The sum of their deficits. */
+  deficit: run.deficit,
 })
 
 const seriesColumns = (series: RunResult['series'], at: number) => ({
@@ -90,26 +121,28 @@ const seriesColumns = (series: RunResult['series'], at: number) => ({
 })
 
 export const runsCsv = (report: RunsReport): string =>
-  csv(
-    report.runs.map((run, at) => ({ ...keysOf(report, at), ...runColumns(run) })),
-    { digits },
+  tableOf(
+    report,
+    report.runs.map(run => [run, { seed: run.seed, ...runColumns(run) }]),
   )
 
-/** Returns a line for each point of a sweep and each quantity that it gave. */
+/** Returns a line for each point of a sweep and each quantity that it gave, named like its column in `runs.csv`. */
 export const meansCsv = (report: SweepReport): string =>
-  csv(
-    report.means.flatMap(point => {
-      const keys = Object.fromEntries(sweptColumns(report).map(({ head, cell }) => [head, cellOf(cell(point))]))
-      return allQuantities.flatMap(({ of }) => (point[of] ? { ...keys, quantity: of, ...point[of] } : []))
-    }),
-    { digits },
+  tableOf(
+    report,
+    report.means.flatMap(point =>
+      Object.entries(runColumns(point)).flatMap(([quantity, mean]) =>
+        mean instanceof Object ? [[point, { quantity, ...mean }] as const] : [],
+      ),
+    ),
   )
 
 /** `results` are those of the report's runs, in their order. */
 export const seriesCsv = (report: RunsReport, results: readonly RunResult[]): string =>
-  csv(
-    results.flatMap(({ series }, run) =>
-      series.tokens.map((_, at) => ({ ...keysOf(report, run), ...seriesColumns(series, at) })),
-    ),
-    { digits },
+  tableOf(
+    report,
+    report.runs.flatMap((run, nth) => {
+      const { series } = results[nth]!
+      return series.tokens.map((_, at) => [run, { seed: run.seed, ...seriesColumns(series, at) }] as const)
+    }),
   )

@@ -1,7 +1,8 @@
 // Charts of many runs over time: for each moment the median of the runs, a band in which most of them are, and what was broken.
 import { isDeepStrictEqual } from 'node:util'
 import { percentile } from '../../../cli/terminal/statistics.ts'
-import { sum } from '../../../node/common/runtime/lists.ts'
+import { sum } from '../../../node/platform/runtime/lists.ts'
+import { counted } from '../../../proto/formatting.ts'
 import { type ChartMark, type ChartPoint, drawChart } from '../../shared/chart.ts'
 import type { Manifest } from '../file/manifest.ts'
 import type { RunResult, RunsReport } from '../measures.ts'
@@ -114,7 +115,7 @@ export function timeCharts(
       return { label, points: pointsOf(own.map(of), own[0]!.everyMs, plannedMs(manifests[at]!)) }
     })
     if (series.every(({ points }) => points.every(({ y }) => Number.isNaN(y)))) return []
-    const subtitle = `${engine}, ${seeds} seeds; lines: medians of the runs, bands: from the 10th to the 90th percentile`
+    const subtitle = `${engine}, ${counted(seeds, 'seed')}; lines: medians of the runs, bands: from the 10th to the 90th percentile`
     const chart = drawChart({
       title: `${experiment}: ${title}`,
       subtitle,

@@ -4,8 +4,8 @@ import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import * as path from 'node:path'
 import type { BooksJson } from '../../../node/bank/api/json.ts'
-import { unlessAborted } from '../../../node/common/runtime/interrupt.ts'
-import { sum } from '../../../node/common/runtime/lists.ts'
+import { unlessAborted } from '../../../node/platform/runtime/interrupt.ts'
+import { sum } from '../../../node/platform/runtime/lists.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { killActor, restartActor } from '../../network/control.ts'
 import { type Actor, actorNamed, type NetworkFiles } from '../../network/folders.ts'
@@ -14,7 +14,7 @@ import { SeededRandom } from '../../shared/random.ts'
 import { askProgram } from '../../shared/run-program.ts'
 import { forAll, pause } from '../../shared/waiting.ts'
 import { forkTypeScript } from '../../shared/worker-pool.ts'
-import { type AuditorAnswer, type Market, openMarket, openUser, reconcile } from '../market.ts'
+import { type AuditorAnswer, type NetworkClient, openNetworkClient, openUser, reconcile } from '../network-client.ts'
 import type { ShopperReport } from './shopper.ts'
 
 export interface CrashOptions {
@@ -35,7 +35,7 @@ const pauseMsMax = 500
 /** What every user has to spend, in tokens. */
 const purseTokens = 100_000
 
-/** One life of a wallet's process. */
+/** One incarnation of a wallet's process. */
 interface ShopperProcess {
   readonly child: ChildProcess
   /** The wallet's final report, which it sends when told to stop. Rejects if the process exits before that. */
@@ -108,7 +108,7 @@ export async function shopDuring(
   signal: AbortSignal,
   faults: (shoppers: Shoppers) => Promise<void>,
 ): Promise<Omit<CrashResult, 'kills'>> {
-  const network = openMarket(files)
+  const network = openNetworkClient(files)
   const users = numbered('shopper', options.users)
   await forAll(users, name => openUser(network, name, BigInt(purseTokens) * network.tokenValue))
   const start = (name: string): ShopperProcess => startShopper(files, name, options.seed + users.indexOf(name))
@@ -140,7 +140,7 @@ interface SoldItem {
 }
 
 async function count(
-  network: Market,
+  network: NetworkClient,
   reports: readonly ShopperReport[],
   signal: AbortSignal,
 ): Promise<Omit<CrashResult, 'kills'>> {

@@ -1,8 +1,13 @@
 // A dishonest party of a channel is a pure wrapper around the honest rules, and has only its own keys. Each party gets
 // one wrapper, which sees all of its channels.
 
-import type { VendorContext, VendorEvent, VendorState, VendorStep } from '../../../node/till/channels/vendor-rules.ts'
-import type { ClientRule } from '../../../node/wallet/channels/client-rules.ts'
+import type { ClientRule } from '../../../node/extensions/channels/buyer/client-rules.ts'
+import type {
+  VendorContext,
+  VendorEvent,
+  VendorState,
+  VendorStep,
+} from '../../../node/extensions/channels/seller/vendor-rules.ts'
 import type { ChannelTerms } from '../../../proto/channel/terms.ts'
 
 /** A vendor's step function: `stepVendor`, or a wrapper around it. */

@@ -1,5 +1,5 @@
 // The outcomes of a replay as CSV: the trace's columns, the result, the latency, and γ and W after the purchase.
-import { csv } from '../../../node/common/runtime/csv.ts'
+import { csv } from '../../../node/platform/runtime/csv.ts'
 import type { Outcome } from '../shopper.ts'
 import { purchaseRow } from '../trace/trace.ts'
 
@@ -20,8 +20,8 @@ export const outcomesCsv = (outcomes: readonly Ended[]): string =>
       ...purchaseRow(outcome.purchase),
       result: resultText(outcome),
       reason: outcome.reason,
-      waitMs: outcome.latencyMs.toFixed(1),
+      wait_ms: outcome.latencyMs.toFixed(1),
       gamma: outcome.trustState?.gamma,
-      blockSize: outcome.trustState?.blockSize,
+      block_size: outcome.trustState?.blockSize,
     })),
   )

@@ -15,7 +15,7 @@ const faultsOf = (outcomes: readonly Outcome[], ...tokens: DecidedBlock['tokens'
 const valid = { serial: 'bank-1-0', payload: 'eve', verdict: '11', use: 'consumed' } as const
 
 it('names a token that is consumed twice, a forgery that passes, and an honest user who is not served', () => {
-  expect(faultsOf([], valid, valid)).toEqual(['1 tokens were consumed again'])
+  expect(faultsOf([], valid, valid)).toEqual(['tokens that were consumed again: 1'])
   expect(faultsOf([outcome('eve', 'forged', 'delivered')], valid)).toEqual([expect.stringContaining('passed as valid')])
   expect(faultsOf([outcome('alice', 'honest', 'unsent')])).toEqual([expect.stringContaining('not delivered')])
 })

@@ -5,11 +5,13 @@ import { trustLegend } from '../../../cli/auditor/trust-commands.ts'
 import type { EvidenceItem } from '../../../cli/evidence/evidence.ts'
 import { pairs, table } from '../../../cli/terminal/output.ts'
 import { percentile, rounded } from '../../../cli/terminal/statistics.ts'
-import { groupBy } from '../../../node/common/runtime/lists.ts'
+import { groupBy } from '../../../node/platform/runtime/lists.ts'
+import type { Way } from '../../../node/validator/mempool/arrivals.ts'
+import { counted } from '../../../proto/formatting.ts'
 import { type Currency, formatAmount } from '../../../proto/money.ts'
 import type { Verdict } from '../../../proto/verdict.ts'
 import { type Environment, environmentText } from '../../shared/environment.ts'
-import type { AuditorAnswer } from '../market.ts'
+import type { AuditorAnswer } from '../network-client.ts'
 import type { Outcome } from '../shopper.ts'
 import { isHonestUser } from '../trace/trace.ts'
 import { resultText } from './outcomes.ts'
@@ -56,6 +58,8 @@ type BooksSummary = Pick<Reconciled, 'holds' | 'checks'> & Pick<AuditorAnswer<'b
 export interface ReplaySummary {
   readonly purchases: number
   readonly delivered: { readonly atOnce: number; readonly afterWaiting: number }
+  /** Delivered purchases, over the time from the first purchase to the last verdict. */
+  readonly purchasesPerSecond: number
   readonly rejected: number
   readonly rejectedBy: Readonly<Record<string, number>>
   /** Purchases that were never answered or never sent, by reason. */
@@ -74,6 +78,8 @@ export interface ReplaySummary {
     readonly verdictP50Ms: number | null
     readonly verdictP99Ms: number | null
   }
+  /** By which way validators first had their records, added up over the validators, each since its start. */
+  readonly arrivals?: Readonly<Record<Way, number>> | undefined
   /** Violations of what the trace implies, such as a token that was consumed twice. */
   readonly faults: readonly string[]
   readonly books: BooksSummary
@@ -82,6 +88,10 @@ export interface ReplaySummary {
   readonly proofs: readonly ProofCheck[]
   /** Folder of the proof files and of the genesis file by which they are checked, where they are kept. */
   readonly proofsDir?: string
+  /** The hash of the measured network's genesis. */
+  readonly network: string
+  /** True if that network was started for the replay, and removed after it. */
+  readonly isTemporary?: boolean
   readonly environment: Environment
 }
 
@@ -137,10 +147,10 @@ function faultsOf(outcomes: readonly Outcome[], tokens: readonly DecidedToken[])
   )
   const unserved = outcomes.filter(({ purchase, result }) => !cheats.has(purchase.user) && result !== 'delivered')
   return Object.entries({
-    'tokens were consumed again': consumed.length - new Set(consumed.map(({ serial }) => serial)).size,
-    'payments with an altered or forged token passed as valid': unnoticed.length,
-    'purchases of honest users were not delivered': unserved.length,
-  }).flatMap(([what, count]) => (count > 0 ? `${count} ${what}` : []))
+    'tokens that were consumed again': consumed.length - new Set(consumed.map(({ serial }) => serial)).size,
+    'payments with an altered or forged token that passed as valid': unnoticed.length,
+    'purchases of honest users that were not delivered': unserved.length,
+  }).flatMap(([what, count]) => (count > 0 ? `${what}: ${count}` : []))
 }
 
 /** Puts the summary together; `seconds` is how long the replay took. */
@@ -149,7 +159,7 @@ export function summarize(
   blocks: readonly DecidedBlock[],
   trustStates: ReadonlyMap<string, UserTrust>,
   seconds: number,
-): Omit<ReplaySummary, 'proofs' | 'proofsDir' | 'books' | 'findings' | 'environment'> {
+): Omit<ReplaySummary, 'proofs' | 'proofsDir' | 'books' | 'findings' | 'network' | 'environment'> {
   const delivered = outcomes.filter(({ result }) => result === 'delivered')
   const afterWaiting = delivered.filter(({ waited }) => waited).length
   const unanswered = outcomes.filter(({ result }) => result === 'unsent' || result === 'unknown')
@@ -161,6 +171,7 @@ export function summarize(
   return {
     purchases: outcomes.length,
     delivered: { atOnce: delivered.length - afterWaiting, afterWaiting },
+    purchasesPerSecond: seconds === 0 ? 0 : rounded(delivered.length / seconds),
     rejected: rejected.length,
     rejectedBy: countsBy(rejected, ({ purchase, reason }) => `${purchase.behaviour}: ${reason ?? 'declined'}`),
     unanswered: countsBy(unanswered, outcome => `${resultText(outcome)}: ${outcome.reason ?? ''}`),
@@ -221,7 +232,7 @@ function findingsText(findings: readonly EvidenceItem[]): string {
 
 /** The summary for people. */
 export function summaryText(summary: ReplaySummary, currency?: Currency): string {
-  const { delivered, latency, waiting, ledger, verdicts } = summary
+  const { delivered, latency, waiting, ledger, verdicts, arrivals } = summary
   const users = table(summary.users, [
     { head: 'user', cell: row => row.user },
     { head: 'purchases', cell: row => row.purchases, right: true },
@@ -259,6 +270,7 @@ export function summaryText(summary: ReplaySummary, currency?: Currency): string
       ['delivered after waiting', delivered.afterWaiting],
       ...countRows('declined', summary.rejectedBy),
       ...(Object.keys(summary.unanswered).length === 0 ? [] : countRows('not answered', summary.unanswered)),
+      ['rate', `${counted(summary.purchasesPerSecond, 'purchase')} delivered a second`],
       ['call to delivery', `p50 ${ms(latency.p50Ms)}, p99 ${ms(latency.p99Ms)}`],
       [
         'waiting',
@@ -266,9 +278,14 @@ export function summaryText(summary: ReplaySummary, currency?: Currency): string
       ],
       [
         'ledger',
-        `${ledger.blocks} token blocks, ${ledger.tokens} tokens in ${ledger.seconds} s (${ledger.tokensPerSecond} tokens/s)`,
+        `${counted(ledger.blocks, 'token block')}, ${counted(ledger.tokens, 'token')} in ${ledger.seconds} s (${ledger.tokensPerSecond} tokens/s)`,
+      ],
+      [
+        'records at validators',
+        arrivals && `${arrivals.client} from clients, ${arrivals.gossip} by gossip, ${arrivals.fetch} by a fetch`,
       ],
       ['verdict', `p50 ${ms(ledger.verdictP50Ms)}, p99 ${ms(ledger.verdictP99Ms)}`],
+      ['network', summary.isTemporary ? 'a temporary one on this machine' : summary.network],
       ['measured by', environmentText(summary.environment)],
       ['proof files', summary.proofsDir && `${summary.proofsDir}, with the genesis.json that checks them`],
     ]),

@@ -5,6 +5,7 @@ import { Option } from 'commander'
 import { outputFile, writeOutput } from '../../../cli/terminal/output-paths.ts'
 import { type Command, wholeNumber } from '../../../cli/terminal/program.ts'
 import { MupibError } from '../../../proto/errors.ts'
+import { counted } from '../../../proto/formatting.ts'
 import { costsOf, perOption, tokenCounts, upToOne } from '../../paper/options.ts'
 import { defaultSetting } from '../../paper/setting.ts'
 import { dayModel, generateTrace } from './model.ts'
@@ -106,7 +107,7 @@ export function addTraceCommand(testnet: Command): void {
       writeOutput(options.out, formatTrace(made))
       output.result(
         { file: path.resolve(options.out), model: options.model, seed: options.seed, purchases: made.length },
-        result => `${result.purchases} purchases in ${result.file}, seed ${result.seed}`,
+        result => `${counted(result.purchases, 'purchase')} in ${result.file}, seed ${result.seed}`,
       )
     })
 }

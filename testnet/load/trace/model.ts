@@ -1,7 +1,7 @@
 // Makes purchase traces from a seed, after the purchase model of the first paper's section 7: in every slot of time each user buys
 // with a fixed probability. Some users misuse some of their tokens.
 
-import { sum } from '../../../node/common/runtime/lists.ts'
+import { sum } from '../../../node/platform/runtime/lists.ts'
 import { SeededRandom } from '../../shared/random.ts'
 import type { Behaviour, Purchase } from './trace.ts'
 

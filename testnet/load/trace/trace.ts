@@ -1,13 +1,52 @@
 // A purchase trace: a CSV file with one purchase per line, `time,user,vendor,item,price[,behaviour]`.
-import { csv, textOfCell } from '../../../node/common/runtime/csv.ts'
-import { readBytes } from '../../../node/common/runtime/files.ts'
+import { csv, textOfCell } from '../../../node/platform/runtime/csv.ts'
+import { readBytes } from '../../../node/platform/runtime/files.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { limits } from '../../../proto/limits.ts'
 import { isName } from '../../../proto/records.ts'
 import { asUtf8 } from '../../../proto/text.ts'
 import { LargePrices, type PriceOptions, readPrice } from './prices.ts'
 import { type Layout, type Row, readTable, refuse } from './table.ts'
-import { readTime } from './times.ts'
+
+const yearFirst = /^(?<year>\d{4})[-/.](?<month>\d\d?)[-/.](?<day>\d\d?)(?<rest>.*)$/
+/** Wherever dates are written with dots, the day comes before the month. */
+const dayFirst = /^(?<day>\d\d?)\.(?<month>\d\d?)\.(?<year>\d{4})(?<rest>.*)$/
+/** Day and month are in either order, depending on the country. */
+const eitherFirst = /^\d\d?[-/]\d\d?[-/]\d{2,4}\b/
+const clock =
+  /^(?:T|,?\s+)(\d\d?):(\d\d)(?::(\d\d)(?:[.,](\d{1,9}))?)?\s*([AP]M)?\s*(?:Z|UTC|GMT)?(?:([+-]\d\d)(?::?(\d\d))?)?$/i
+
+const pad = (digits: string): string => digits.padStart(2, '0')
+
+/** Date.parse takes 30 February for 2 March. */
+function isDay(text: string): boolean {
+  const time = Date.parse(text)
+  return !Number.isNaN(time) && new Date(time).toISOString().startsWith(text)
+}
+
+/** Returns NaN for a text that is not a time. */
+function timeOf(text: string): number {
+  const date = (yearFirst.exec(text) ?? dayFirst.exec(text))?.groups
+  const parts = clock.exec(date?.rest ?? '')
+  if (!date || !parts) return Number.NaN
+  const [, hour, minute, second = '00', fraction = '0', half, zoneHours = '+00', zoneMinutes = '00'] = parts
+  const day = `${date.year}-${pad(date.month!)}-${pad(date.day!)}`
+  if (!isDay(day) || (half && Number(hour) > 12)) return Number.NaN
+  const hours = half ? (Number(hour) % 12) + (half.toUpperCase() === 'PM' ? 12 : 0) : hour
+  return Date.parse(`${day}T${pad(String(hours))}:${minute}:${second}.${fraction}${zoneHours}:${zoneMinutes}`)
+}
+
+/**
+ * Reads the time of a purchase in the spellings that have only one meaning. A time without a zone is UTC, never the
+ * machine's own zone, so a trace means the same everywhere.
+ * Returns milliseconds since 1970; what is finer is cut off. Throws `bad_input` with the line.
+ */
+function readTime(text: string, line: number): number {
+  const time = timeOf(text)
+  if (!Number.isNaN(time)) return time
+  const fault = eitherFirst.test(text) ? 'does not say whether the day or the month comes first' : 'is no time'
+  return refuse(line, `"${text}" ${fault}`, 'write times such as 2026-03-02T08:15:00Z')
+}
 
 /** What a buyer (or, with `replay`, a vendor) does with the purchase's tokens. */
 export const behaviours = ['honest', 'double-spend', 'altered', 'forged', 'replay'] as const

@@ -8,9 +8,9 @@ import { runningNetwork } from '../../experiments/report/running.ts'
 import { runProgram } from '../../shared/run-program.ts'
 import { failureLimitMs } from '../../testing/networks.ts'
 import { stopNetwork } from '../control.ts'
+import { FaultProxyClient } from '../fault-proxy/client.ts'
 import { openNetwork } from '../folders.ts'
 import { reservePorts } from '../port-blocks.ts'
-import { RelayClient } from '../relay/client.ts'
 import { openScratch, type Scratch } from '../scratch.ts'
 import { networkStatus } from '../status.ts'
 
@@ -60,9 +60,7 @@ test('faults of links outlast each other and a restart of the relay', async () =
   await until('v3', 'stalled')
   expect((await testnet('partition v1/v2,v3')).groups).toEqual([['v1'], ['v2'], ['v3']])
   await testnet('restart relay')
-  expect((await status()).links!.map(({ rules }) => rules)).toEqual(
-    Array(6).fill({ delayMs: 20, jitterMs: 0, cut: true }),
-  )
+  expect((await status()).links!.map(({ rules }) => rules)).toEqual(Array(6).fill({ delayMs: 20, cut: true }))
   expect(await runProgram(['testnet', 'partition', 'v1,v2,v3', '--dir', dir])).toMatchObject({ exitCode: 2 })
   await testnet('heal')
   await until('v3', 'voting')
@@ -82,7 +80,7 @@ test('the report has every fault at its time, also of a validator whose clock is
   expect(faults.map(({ text }) => text)).toEqual([
     'all links: 20 ms longer',
     'v1 v2 – v3: cut',
-    'all links: cut',
+    'v1 – v2 v3: cut',
     'relay restarted',
     'v2 is 3600 s behind',
     'v1 paused',
@@ -101,7 +99,7 @@ test('the report has every fault at its time, also of a validator whose clock is
 
 test('what joins gets ports from the base port on, and the report follows a change of validators', async () => {
   await testnet('add-validator v4')
-  const links = await RelayClient.of(openNetwork(dir)).links()
+  const links = await FaultProxyClient.of(openNetwork(dir)).links()
   const trace = path.join(scratch.folder, 'trace.csv')
   const purchases = ['first', 'second'].map(vendor => `2026-03-02T08:00:00Z,anna,${vendor},tea,1,honest\n`)
   fs.writeFileSync(trace, `time,user,vendor,item,price,behaviour\n${purchases.join('')}`)

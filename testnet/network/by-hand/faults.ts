@@ -2,32 +2,50 @@
 import { setClock } from '../clock/clock.ts'
 import { killActor, pauseActor, restartActor, resumeActor } from '../control.ts'
 import type { Actor } from '../folders.ts'
+import { intendedAt, type NodeState } from '../intended.ts'
 import { processesOf } from '../process-table.ts'
-import { type NotedFault, note, noteEnd } from './journal.ts'
+import type { Launch } from '../start-process.ts'
+import { type NotedFault, note } from './journal.ts'
 
-function noteOf({ dir, name }: Actor, action: NotedFault['action'], what: string): void {
-  note(dir, `process ${name}`, [{ action, nodes: [name], text: `${name} ${what}` }])
+const faultOf = ({ name }: Actor, action: NotedFault['action'], what: string, state: NodeState = {}): NotedFault => ({
+  action,
+  nodes: [name],
+  text: `${name} ${what}`,
+  state,
+  sinceMs: Date.now(),
+})
+
+const stateOf = ({ name }: Actor, faults: readonly NotedFault[]): NodeState =>
+  intendedAt(Date.now(), faults).nodes.get(name) ?? {}
+
+/** Gives a running process these faults in place of those that it had. Throws `stopped` if it does not run. */
+async function hold(actor: Actor, ...faults: NotedFault[]): Promise<void> {
+  const { isDown, isPaused } = stateOf(actor, faults)
+  if (isDown) await killActor(actor)
+  else await (isPaused ? pauseActor(actor) : resumeActor(actor))
+  note(actor.dir, `process ${actor.name}`, faults)
 }
 
 export const byHand = {
-  kill: (actor: Actor): Promise<void> => killActor(actor).then(() => noteOf(actor, 'kill', 'killed')),
+  kill: (actor: Actor): Promise<void> => hold(actor, faultOf(actor, 'kill', 'killed', { isDown: true })),
 
-  pause: (actor: Actor): Promise<void> => pauseActor(actor).then(() => noteOf(actor, 'pause', 'paused')),
+  pause: (actor: Actor): Promise<void> => hold(actor, faultOf(actor, 'pause', 'paused', { isPaused: true })),
 
-  resume: (actor: Actor): Promise<void> => resumeActor(actor).then(() => noteEnd(actor.dir, `process ${actor.name}`)),
+  resume: (actor: Actor): Promise<void> => hold(actor),
 
   /** Every start of a process ends its fault in the journal, and so does this one. */
-  async restart(actor: Actor): Promise<void> {
-    if (processesOf(actor).length > 0) noteOf(actor, 'restart', 'restarted')
-    await restartActor(actor)
+  async restart(actor: Actor, launch?: Launch): Promise<void> {
+    if (processesOf(actor).length > 0)
+      note(actor.dir, `process ${actor.name}`, [faultOf(actor, 'restart', 'restarted')])
+    await restartActor(actor, launch)
   },
 
   /** Returns in words what the clock shows. */
   clock(actor: Actor, offsetMs: number): string {
-    const { dir, name } = actor
-    setClock(actor, { offsetMs })
-    const text = `${name} is ${Math.abs(offsetMs) / 1_000} s ${offsetMs > 0 ? 'ahead' : 'behind'}`
-    note(dir, `clock ${name}`, offsetMs === 0 ? [] : [{ action: 'clockSkew', nodes: [name], text }])
-    return offsetMs === 0 ? `${name} has the right time` : text
+    const what = `is ${Math.abs(offsetMs) / 1_000} s ${offsetMs > 0 ? 'ahead' : 'behind'}`
+    const faults = offsetMs === 0 ? [] : [faultOf(actor, 'clockSkew', what, { offsetMs })]
+    setClock(actor, stateOf(actor, faults))
+    note(actor.dir, `clock ${actor.name}`, faults)
+    return faults[0]?.text ?? `${actor.name} has the right time`
   },
 }

@@ -1,13 +1,13 @@
 // The journal of a local network's faults. Whoever has broken or mended something notes it once it has happened.
-// `testnet report` draws the journal, and a relay that restarts takes the rules of its links from it.
+// Commands, the console, `testnet report` and a fault proxy that restarts all take the faults from it.
 import * as fs from 'node:fs'
 import * as path from 'node:path'
-import { groupBy } from '../../../node/common/runtime/lists.ts'
+import { groupBy } from '../../../node/platform/runtime/lists.ts'
 import { toJson } from '../../../proto/formatting.ts'
+import type { ActiveFault } from '../intended.ts'
 import { jsonLines } from '../logs.ts'
-import { type LinkRule, linksText } from '../relay/rules.ts'
 
-export interface NotedFault {
+export interface NotedFault extends ActiveFault {
   readonly action: 'kill' | 'pause' | 'restart' | 'clockSkew' | 'partition' | 'delay'
   readonly nodes: readonly string[]
   readonly text: string
@@ -20,16 +20,17 @@ export interface Note {
   readonly at: number
   readonly subject: Subject
   readonly faults: readonly NotedFault[]
-  /** For `links`: the directions that have rules. */
-  readonly rules?: readonly LinkRule[] | undefined
 }
 
 const fileIn = (dir: string): string => path.join(dir, 'faults.jsonl')
 
 export const readJournal = (dir: string): Note[] => jsonLines<Note>(fileIn(dir))
 
-export function note(dir: string, subject: Subject, faults: readonly NotedFault[], rules?: readonly LinkRule[]): void {
-  fs.appendFileSync(fileIn(dir), `${toJson({ at: Date.now(), subject, faults, rules })}\n`)
+export const faultsOf = (dir: string, subject: Subject): readonly NotedFault[] =>
+  readJournal(dir).findLast(noted => noted.subject === subject)?.faults ?? []
+
+export function note(dir: string, subject: Subject, faults: readonly NotedFault[]): void {
+  fs.appendFileSync(fileIn(dir), `${toJson({ at: Date.now(), subject, faults })}\n`)
 }
 
 /** Notes that the faults of a subject have ended, or those of all subjects. */
@@ -38,20 +39,24 @@ export function noteEnd(dir: string, only?: Subject): void {
     if (subject === (only ?? subject) && notes.at(-1)!.faults.length > 0) note(dir, subject, [])
 }
 
-/** Notes the rules of all directions between validators. The cuts are one fault, and each length of a delay is another. */
-export function noteLinks(dir: string, links: readonly LinkRule[]): void {
-  const validators = [...new Set(links.map(({ from }) => from))]
-  const parts = links.flatMap(({ from, to, rules: { cut, ...others } }): LinkRule[] => [
-    ...(cut ? [{ from, to, rules: { cut } }] : []),
-    ...(others.delayMs ? [{ from, to, rules: others }] : []),
-  ])
-  const faults = [...groupBy(parts, ({ rules }) => toJson(rules)).values()].map(
-    (same): NotedFault => ({
-      action: same[0].rules.cut ? 'partition' : 'delay',
-      nodes: [...new Set(same.map(({ from }) => from))],
-      text: linksText(validators, same).join(),
-    }),
-  )
-  const ruled = links.flatMap(({ from, to, rules }) => (Object.keys(rules).length > 0 ? { from, to, rules } : []))
-  note(dir, 'links', faults, ruled)
+/** A fault from its beginning to its end, which it lacks while it lasts. */
+export interface Span extends NotedFault {
+  untilMs?: number
+}
+
+/** Returns all faults in the order of their beginnings. A fault lasts while each note of its subject has its text. */
+export function spansIn(journal: readonly Note[]): Span[] {
+  const spans = new Set<Span>()
+  const open = new Map<Subject, Span[]>()
+  for (const { at, subject, faults } of journal) {
+    const ended = open.get(subject) ?? []
+    const lasting = faults.map(fault => {
+      const same = ended.findIndex(({ text }) => text === fault.text)
+      return same < 0 ? { ...fault, sinceMs: at } : ended.splice(same, 1)[0]!
+    })
+    for (const span of ended) span.untilMs = at
+    for (const span of lasting) spans.add(span)
+    open.set(subject, lasting)
+  }
+  return [...spans]
 }

@@ -1,6 +1,6 @@
 // Lets an adversary lie in its answers to other validators' fetch requests: decodes the honest answer, passes it to the
 // adversary, and encodes the result.
-import type { Answer, Ask, Machine } from '../../../consensus/machine.ts'
+import type { Ask, FetchResult, Machine } from '../../../consensus/machine.ts'
 import type { HeldVotes } from '../../../consensus/types.ts'
 import type { FetchAnswer } from '../../../node/validator/replica/fault-injection.ts'
 import {
@@ -18,7 +18,7 @@ import { zeroDigest } from '../../../proto/crypto/hash.ts'
 import { decodeFinality, encodeFinality } from '../../../proto/finality.ts'
 import type { FetchRequest, FetchResponse, HeldVotesBytes } from '../../../proto/wire/validator-messages.ts'
 
-type Chain = Extract<Answer, { type: 'chain' }>
+type Chain = Extract<FetchResult, { type: 'chain' }>
 type Range = Extract<FetchResponse, { type: 'range' }>
 
 /** Returns the fetch handler of an adversary, or undefined if it does not alter answers. */
@@ -41,7 +41,7 @@ function askOf(request: FetchRequest): Ask {
   }
 }
 
-function answerOf(response: FetchResponse): Answer {
+function answerOf(response: FetchResponse): FetchResult {
   switch (response.type) {
     case 'records':
       return response
@@ -56,7 +56,7 @@ function answerOf(response: FetchResponse): Answer {
   }
 }
 
-function responseOf(answer: Answer, honest: FetchResponse): FetchResponse {
+function responseOf(answer: FetchResult, honest: FetchResponse): FetchResponse {
   switch (answer.type) {
     case 'records':
       return { type: 'records', records: [...answer.records] }

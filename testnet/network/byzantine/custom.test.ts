@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 import type { WrapContext } from '../../../consensus/adversaries/wrap.ts'
 import type { Machine } from '../../../consensus/machine.ts'
 import type { Effect } from '../../../consensus/types.ts'
-import { withAdversaries } from '../../experiments/file/adversaries.ts'
+import { withOwnCode } from '../../experiments/file/own-code.ts'
 import { findExperiment } from '../../experiments/library.ts'
 import { beginningLater, customAdversary } from './custom.ts'
 
@@ -15,7 +15,7 @@ const context = {} as WrapContext
 
 test('one that ships sends its votes late, once it has begun', async () => {
   const { manifest, file } = findExperiment('late-voter')
-  const { manifest: named, code } = await withAdversaries(manifest, path.dirname(file))
+  const { manifest: named, code } = await withOwnCode(manifest, path.dirname(file))
   expect(named.network.byzantine.v4).toMatchObject({ file: 'late-voter.js', delay: 300 })
   let hasBegun = false
   const late = beginningLater(customAdversary(code['late-voter.js']!, { delay: 300 }), () => hasBegun)(voter, context)
@@ -30,5 +30,5 @@ test('one that ships sends its votes late, once it has begun', async () => {
 test('a file without an adversary is told', async () => {
   expect(() => customAdversary('var adversary = {}', {})).toThrow(/no function as its default export/)
   const { manifest } = findExperiment('late-voter')
-  await expect(withAdversaries(manifest, '/nowhere')).rejects.toMatchObject({ code: 'bad_input' })
+  await expect(withOwnCode(manifest, '/nowhere')).rejects.toMatchObject({ code: 'bad_input' })
 })

@@ -1,4 +1,4 @@
-// Puts an adversary in the place of a validator's consensus core.
+// Puts an adversary, a variant of the rules or both in the place of a validator's consensus core.
 import { type AdversaryName, adversaries } from '../../../consensus/adversaries/index.ts'
 import { evenSides } from '../../../consensus/adversaries/sides.ts'
 import { type Wrap, type WrapContext, withEffects, withInputs } from '../../../consensus/adversaries/wrap.ts'
@@ -8,24 +8,33 @@ import type { Effect } from '../../../consensus/types.ts'
 import type { InjectedMachineFor } from '../../../node/validator/replica/fault-injection.ts'
 import { answersOf } from './answers.ts'
 
-/** Adversaries with the same seed and accomplices divide the honest validators into the same sides. */
+/**
+ * Adversaries with the same seed and accomplices divide the honest validators into the same sides. With a variant, the
+ * adversary gets the variant's machine as the honest one. Without an adversary, nothing filters what that machine does.
+ */
 export function injectedOf(
-  adversary: AdversaryName | Wrap,
+  adversary: AdversaryName | Wrap | undefined,
   seed: number,
   accomplices: ReadonlySet<number>,
+  variant: Wrap = machine => machine,
   conspiracy: WrapContext['conspiracy'] = new WeakMap(),
 ): InjectedMachineFor {
   const wrap = typeof adversary === 'string' ? adversaries[adversary] : adversary
-  return (honest, config, restored) => {
-    const lying = wrap(honest, {
+  return (core, config, restored) => {
+    const context: WrapContext = {
       config,
       restored,
       random: new Random(seed).fork(config.self),
-      accomplices,
+      accomplices: new Set(),
       conspiracy,
       side: evenSides(config.validators, new Set([...accomplices, config.self]), new Random(seed)),
       create: createMachine,
-    })
+    }
+    const honest = variant(core, context)
+    if (!wrap) return { machine: honest, answer: answersOf(honest) }
+    const create: WrapContext['create'] = (config, restored) =>
+      variant(createMachine(config, restored), { ...context, config, restored })
+    const lying = wrap(honest, { ...context, accomplices, create })
     return {
       machine: committingOnce(neverSuspended(lying), restored.tip.block.header.height),
       answer: answersOf(lying),

@@ -1,8 +1,8 @@
-// Clock faults. Every process of a local network except the relay has its own clock, set through a file in its folder.
+// Clock faults. Every process of a local network except the fault proxy has its own clock, set through a file in its folder.
 import * as fs from 'node:fs'
 import * as path from 'node:path'
-import { toMupibError } from '../../../node/common/runtime/errors.ts'
-import { readJson, statOf } from '../../../node/common/runtime/files.ts'
+import { toMupibError } from '../../../node/platform/runtime/errors.ts'
+import { readJson, statOf } from '../../../node/platform/runtime/files.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { toJson } from '../../../proto/formatting.ts'
 import type { Actor } from '../folders.ts'
@@ -29,7 +29,7 @@ export function clockArguments(actor: Actor): string[] {
 
 /**
  * Sets a process's clock relative to the machine's, replacing any earlier shift; `{}` resets it. The shift survives
- * restarts. Throws `usage` for the relay, and `refused` if the process was started without its own clock.
+ * restarts. Throws `usage` for the fault proxy, and `refused` if the process was started without its own clock.
  */
 export function setClock(actor: Actor, { offsetMs = 0, driftRate = 0 }: ClockShift): void {
   if (!hasClock(actor)) throw new MupibError('usage', `${actor.name} asks for no time`)

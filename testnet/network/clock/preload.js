@@ -13,8 +13,19 @@ let offsetMs = 0
 let driftRate = 0
 let since = 0
 
+/**
+ * The file is read again when the program asks for the time, at most this often, in milliseconds. A timer would wake an
+ * idle process, and a host may have no inotify watches left.
+ */
+const readEveryMs = 20
+let readAt = 0
+
 const now = () => {
   const real = trueNow()
+  if (Math.abs(real - readAt) >= readEveryMs) {
+    readAt = real
+    read()
+  }
   return isTrue ? real : Math.round(real + offsetMs + driftRate * (real - since))
 }
 
@@ -42,7 +53,7 @@ function read() {
     isTrue = offsetMs === 0 && driftRate === 0
     if (since !== loggedSince) logShift()
   } catch {
-    // The file is half written. The rest of the write triggers another read.
+    // The file is half written. A later read gets all of it.
   }
 }
 
@@ -62,6 +73,4 @@ TrueDate.prototype.constructor = ShiftedDate
 TrueDate.now = now
 globalThis.Date = ShiftedDate
 
-// This polls, because a host may have no inotify watches left. It must not keep the process alive.
-fs.watchFile(file, { persistent: false, interval: 20 }, read)
-read()
+now()

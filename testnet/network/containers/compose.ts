@@ -1,7 +1,7 @@
 // compose.yaml for a new network, with a config folder for each container.
 import { chmodSync, mkdirSync } from 'node:fs'
 import { join } from 'node:path'
-import { writeAtomic } from '../../../node/common/runtime/files.ts'
+import { writeAtomic } from '../../../node/platform/runtime/files.ts'
 import { type Container, folders, image, keyName, memoryMiB, probe, stopSeconds, toYaml, user } from './layout.ts'
 
 /** The folder with the containers' configs. */

@@ -1,7 +1,7 @@
 // kubernetes.yaml for a new network: a ConfigMap, a Service and a StatefulSet for each party. Its pods meet the Pod
 // Security Standard "restricted".
 import { join } from 'node:path'
-import { writeAtomic } from '../../../node/common/runtime/files.ts'
+import { writeAtomic } from '../../../node/platform/runtime/files.ts'
 import { type Container, folders, image, keyName, memoryMiB, probe, stopSeconds, toYaml, user } from './layout.ts'
 
 function podOf(container: Container): object {

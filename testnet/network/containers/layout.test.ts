@@ -5,7 +5,7 @@ import * as path from 'node:path'
 import { promisify } from 'node:util'
 import Fastify from 'fastify'
 import { expect, it, onTestFinished } from 'vitest'
-import { listenAsService } from '../../../node/common/http/listening.ts'
+import { listenAsService } from '../../../node/platform/http/listening.ts'
 import { writeTlsFiles } from '../../../node/testing/tls-files.ts'
 import { probe } from './layout.ts'
 

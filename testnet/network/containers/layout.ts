@@ -1,7 +1,7 @@
 // What a party's container looks like, under Compose and under Kubernetes alike. The Containerfile has the same user and folders.
 import { stringify } from 'yaml'
 import type { MemberKind } from '../../../cli/key/member-file.ts'
-import { version } from '../../../node/common/runtime/version.ts'
+import { version } from '../../../node/platform/runtime/version.ts'
 
 /** One party. Other containers reach it by its name. */
 export interface Container {

@@ -41,8 +41,8 @@ const programs: readonly (readonly [folder: string, parties: RegExp])[] = [
   ['node/auditor/', /^auditor/],
   ['node/bank/', /^bank$/],
   ['node/till/sales', /^vendor-/],
-  ['node/till/channels/vendor', /^till/],
-  ['node/common/ledger-client/', /^(auditor|bank)/],
+  ['node/extensions/channels/seller/vendor', /^till/],
+  ['node/party/ledger-client/', /^(auditor|bank)/],
   ['node/', /^v\d/],
   ['consensus/', /^v\d/],
 ]

@@ -82,9 +82,9 @@ export const writtenSchedules: readonly WrittenSchedule[] = [
   },
   {
     finds: { 'nobody-else-asked': /auditor waited \d+ ms/ },
-    faults: [{ at: '500ms', lostCalls: { nodes: 'auditor', peers: ['v1', 'v2', 'v3'], rate: 1 } }],
+    faults: [{ at: '500ms', lostCalls: { nodes: 'auditor', peers: ['v1', 'v2', 'v3', 'v4', 'v5', 'v6'], rate: 1 } }],
     faultsLast: '10s',
-    network: { validators: 4, delay: '100ms' },
+    network: { validators: 7, delay: '100ms' },
     load: { users: 4, rate: 8, blockSize: 1 },
   },
   {

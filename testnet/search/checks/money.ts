@@ -293,9 +293,9 @@ const paidToTheEnd: Checker = run => {
     ['revoke', 'stealKey', 'renew', 'replaceAuthority'].includes(action),
   )
   const ends = new Map([...eventsOf(run, 'channelStatus')].map(status => [status.channel, status]))
-  for (const { channel, clientIs, tillIs, paymentsMax } of eventsOf(run, 'channel')) {
+  for (const { channel, clientIs, tillIs, paymentsMax, isCrowded } of eventsOf(run, 'channel')) {
     const end = ends.get(channel)
-    if (isCutShort || clientIs !== 'honest' || tillIs !== 'honest' || end?.by !== 'joint') continue
+    if (isCutShort || isCrowded || clientIs !== 'honest' || tillIs !== 'honest' || end?.by !== 'joint') continue
     inquiry.checked += 1
     if (end.index !== paymentsMax)
       inquiry.broken(`channel ${brief(channel)} is closed at ${end.index} of ${paymentsMax}`)

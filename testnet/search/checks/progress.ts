@@ -1,6 +1,6 @@
 // Rules of progress: nothing stays open, nobody waits for long, and in the end all are at rest.
 import { waitMsMax } from '../../../node/auditor/authorization/intake.ts'
-import { clientSettings } from '../../../node/common/ledger-client/settings.ts'
+import { clientSettings } from '../../../node/party/ledger-client/settings.ts'
 import { pauses } from '../../../node/till/retries.ts'
 import { leaderOf } from '../../../proto/chain.ts'
 import { firstViewOf } from '../../../proto/views.ts'

@@ -1,10 +1,10 @@
-// What happens to messages around the end of an epoch: a sieve holds some back, or the processes are parted into sides
+// What happens to messages around the end of an epoch: a message filter holds some back, or the processes are partitioned
 // as in twins.ts. Both begin with the view in which a seal is first proposed, whenever that is.
 import type { Random } from '../../../consensus/random.ts'
 import type { Message } from '../../../consensus/types.ts'
 import { epochOfView, firstViewOf } from '../../../proto/views.ts'
+import { MessageFilter } from './message-filter.ts'
 import type { Changes } from './scenario.ts'
-import { Sieve } from './sieve.ts'
 import { drawSides } from './twins.ts'
 import type { Validator, World } from './validator.ts'
 
@@ -15,7 +15,7 @@ export class Boundary {
   readonly #world: World
   readonly #changes: Changes
   readonly #random: Random
-  readonly #sieve: Sieve | undefined
+  readonly #filter: MessageFilter | undefined
   /** By epoch. */
   readonly #sealViews = new Map<number, number>()
   /** The side of each process, by view; empty once the sides have come together. */
@@ -25,7 +25,7 @@ export class Boundary {
     this.#world = world
     this.#changes = changes
     this.#random = world.scheduler.fork('boundary')
-    this.#sieve = changes.sieve && new Sieve(changes.sieve, world.genesis.timing.timeoutMs, this.#random)
+    this.#filter = changes.sieve && new MessageFilter(changes.sieve, world.genesis.timing.timeoutMs, this.#random)
   }
 
   /** Notes that a block with a charter was proposed. Returns whether it is its epoch's first. */
@@ -42,7 +42,8 @@ export class Boundary {
   /** Returns whether a message of a view passes between two processes; without one, whether the first can fetch. */
   passes(from: Validator, to: Validator, message: Message | undefined, view: number): boolean {
     if (!this.#isTroubled(view)) return true
-    if (this.#sieve) return this.#sieve.passes(message, view, (message ? to : from).position, this.#world.scheduler.now)
+    if (this.#filter)
+      return this.#filter.passes(message, view, (message ? to : from).position, this.#world.scheduler.now)
     if (!this.#changes.isParted || from.signing === 'asking') return true
     const sides = this.#sides.get(view) ?? this.#part(view)
     return sides[from.position] === sides[to.position]

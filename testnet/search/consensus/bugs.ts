@@ -25,14 +25,22 @@ export const consensusBugs: readonly ConsensusBug[] = [
     name: 'vote-not-persisted',
     summary: 'own votes are sent without being written',
     patches: [
-      change('consensus/simplex.ts', "journal(turn, { type: 'ownVote'", "if (!BUG) journal(turn, { type: 'ownVote'"),
+      change(
+        'consensus/simplex.ts',
+        "appendToWal(turn, { type: 'ownVote'",
+        "if (!BUG) appendToWal(turn, { type: 'ownVote'",
+      ),
     ],
   },
   {
     name: 'proposal-not-persisted',
     summary: 'own proposals are sent without being written',
     patches: [
-      change('consensus/proposal.ts', "journal(turn, { type: 'ownProp", "if (!BUG) journal(turn, { type: 'ownProp"),
+      change(
+        'consensus/proposal.ts',
+        "appendToWal(turn, { type: 'ownProp",
+        "if (!BUG) appendToWal(turn, { type: 'ownProp",
+      ),
     ],
   },
   {
@@ -50,7 +58,11 @@ export const consensusBugs: readonly ConsensusBug[] = [
     name: 'body-not-persisted',
     summary: 'a block is voted for while the bytes of its records are only in memory',
     patches: [
-      change('node/validator/mempool/admission.ts', 'this.#ports.write(held', 'if (!BUG) this.#ports.write(held'),
+      change(
+        'node/validator/mempool/admission.ts',
+        'this.#ports.writeLater(held',
+        'if (!BUG) this.#ports.writeLater(held',
+      ),
     ],
     wish: { banksRepeat: false, fault: 'crash' },
   },
@@ -209,8 +221,8 @@ export const consensusBugs: readonly ConsensusBug[] = [
     patches: [
       change(
         'node/validator/replica/replica.ts',
-        '      admission.tellReady(sample)\n',
-        '      if (!BUG) admission.tellReady(sample)\n',
+        '      admission.work.advance(sample)\n',
+        '      if (!BUG) admission.work.advance(sample)\n',
       ),
     ],
   },
@@ -242,15 +254,15 @@ export const consensusBugs: readonly ConsensusBug[] = [
     patches: [
       change(
         'node/validator/replica/replica.ts',
-        '    this.admission.reconsider(',
-        '    if (!BUG) this.admission.reconsider(',
+        '    this.admission.work.recheckAnnounced(',
+        '    if (!BUG) this.admission.work.recheckAnnounced(',
       ),
     ],
   },
   {
     name: 'fetched-predecessor-missed',
     summary: 'a record does not become work when its predecessor comes in a fetched block',
-    patches: [change('node/validator/replica/replica.ts', 'held.length < commit', '!BUG && held.length < commit')],
+    patches: [change('node/validator/replica/replica.ts', '|| !wereAllHeld', '|| (!BUG && !wereAllHeld)')],
   },
   {
     name: 'empty-proposal-before-commit',
@@ -325,12 +337,37 @@ export const consensusBugs: readonly ConsensusBug[] = [
     wish: { kind: 'sparse' },
   },
   {
-    name: 'straggler-helped-once',
-    summary: 'an idle validator takes every repeated Nullify for one that it has just answered',
+    name: 'batched-proposed-again',
+    summary: 'a token block is proposed alone although an unfinalized batch has answered it',
     patches: [
-      change('consensus/state.ts', '&& elapsedAt(core, now)', '&& (BUG ? core.elapsed : elapsedAt(core, now))'),
+      change(
+        'node/validator/replica/proposer.ts',
+        'withBatched(result.answers)',
+        '(withBatched(result.answers).length > result.answers.length && BUG ? result.answers : withBatched(result.answers))',
+      ),
     ],
-    wish: { kind: 'sparse' },
+  },
+  {
+    name: 'lone-copy-kept',
+    summary: 'a token block stays in the mempool after a final batch has answered it',
+    patches: [
+      change(
+        'node/validator/replica/replica.ts',
+        '.filter(digest => mempool.get(digest))',
+        '.filter(digest => mempool.get(digest) && (commit.records.some(one => one.digest === digest) || !BUG))',
+      ),
+    ],
+  },
+  {
+    name: 'batched-refused-twice',
+    summary: 'a token block that was refused before is refused again in a batch',
+    patches: [
+      change(
+        'node/ledger/admission.ts',
+        'if (getRow(state, refusedRow, digest))',
+        'if (getRow(state, refusedRow, digest) && (signed.signature.length > 0 || !BUG))',
+      ),
+    ],
   },
   ...epochBugs.map(bug => ({ ...bug, needsChanges: true })),
 ]

@@ -26,7 +26,7 @@ export function drawChanges(seed: number, wish: Wish = {}): Scenario {
   const newcomers = random.pick([0, 0, 0, 1, 1, 1, 2, validators === 4 ? 4 : 1])
   const steps = drawSteps(random, base, newcomers)
   const nodes = validators + newcomers
-  const sieve = {
+  const rates = {
     proposal: random.pick([0, 0, 0.25]),
     notarize: random.pick([0, 0, 0.25]),
     nullify: 0,
@@ -34,7 +34,9 @@ export function drawChanges(seed: number, wish: Wish = {}): Scenario {
     finalization: random.pick([0, 0.5, 0.9]),
     data: random.pick([0, 0, 0.3]),
   }
-  const troubles = wish.hasClosingBlocks ? [{ sieve }] : [{}, { isParted: true }, { sieve }, { sieve }]
+  const troubles = wish.hasClosingBlocks
+    ? [{ sieve: rates }]
+    : [{}, { isParted: true }, { sieve: rates }, { sieve: rates }]
   const trouble = hasTwins ? { isParted: true } : random.pick(troubles)
   const isBetrayed = random.chance(0.5) || wish.hasClosingBlocks === true
   return {

@@ -1,5 +1,7 @@
 // Performs the faults of a scenario at their times, and ends all of them at once.
 import { leaderOf, quorumOf } from '../../../proto/chain.ts'
+import { hasLink } from '../../network/fault-proxy/topology.ts'
+import type { End } from './links.ts'
 import { type Fault, losersOf, type Scenario } from './scenario.ts'
 import type { Validator, World } from './validator.ts'
 
@@ -20,7 +22,11 @@ export class FaultInjector {
   }
 
   schedule(): void {
-    this.#world.links.faults = this.#scenario.linkFaults
+    const { links, validators } = this.#world
+    const { graph, linkFaults } = this.#scenario
+    links.faults = linkFaults
+    const nodeOf = ({ position }: End): number => validators[position]!.index
+    if (graph) this.#later(graph.at, () => links.keepOnly((a, b) => hasLink(graph.links, nodeOf(a), nodeOf(b))))
     this.scheduleAt(undefined)
   }
 
@@ -55,8 +61,8 @@ export class FaultInjector {
         break
       case 'crashAtStep': {
         const validator = validators[fault.node]!
-        validator.life?.onEnd(() => this.#later(0, () => this.#crash(validator, fault)))
-        validator.life?.endAfter(fault.steps)
+        validator.incarnation?.onEnd(() => this.#later(0, () => this.#crash(validator, fault)))
+        validator.incarnation?.endAfter(fault.steps)
         break
       }
       case 'cut': {
@@ -173,7 +179,7 @@ export class FaultInjector {
    * only then.
    */
   #isRemembered(validator: Validator): boolean {
-    if (!validator.life) return false
+    if (!validator.incarnation) return false
     const { validators } = this.#world
     const losers = losersOf(this.#scenario)
     const last = validator.lastSigned
@@ -203,13 +209,14 @@ export class FaultInjector {
     for (const validator of this.#toRejoin) await this.#rejoin(validator)
     for (const validator of validators) {
       validator.jumpClock(-(this.#jumpedMs.get(validator) ?? 0))
-      validator.life?.endAfter(Number.POSITIVE_INFINITY)
+      validator.incarnation?.endAfter(Number.POSITIVE_INFINITY)
       if (this.#scenario.deadAtEnd.includes(validator.index)) validator.crash(true)
-      else if (!validator.life?.isAlive) {
+      else if (!validator.incarnation?.isAlive) {
         validator.crash(true)
         validator.start()
       }
     }
+    if (this.#scenario.graph?.lasts === false) links.keepOnly(() => true)
     links.healAll()
   }
 }

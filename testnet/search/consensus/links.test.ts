@@ -9,8 +9,8 @@ async function connected() {
   const got: string[] = []
   const ups: string[] = []
   const ends = [0, 1].map((position): End => {
-    const { life } = { life: scheduler.party(`v${position}`).start() }
-    return { position, life, linkUp: peer => ups.push(`${position}-${peer.position}`) }
+    const { incarnation } = { incarnation: scheduler.party(`v${position}`).start() }
+    return { position, incarnation, linkUp: peer => ups.push(`${position}-${peer.position}`) }
   }) as [End, End]
   const links = new Links(scheduler, ends, { delayMs: 10, jitterMs: 30, redialMs: 50 })
   const send = (from: number, what: string): void => {

@@ -1,14 +1,14 @@
 // The network of a consensus simulation: one stream for each pair of validators, in order while it lives. What is in flight when it breaks is lost,
 // and it is dialled again after a pause.
 import { MupibError } from '../../../proto/errors.ts'
-import type { Life, Scheduler } from '../../simulated/scheduler.ts'
+import type { Incarnation, Scheduler } from '../../simulated/scheduler.ts'
 import type { LinkFaults, Scenario } from './scenario.ts'
 
 /** What is at the ends of the links. */
 export interface End {
   readonly position: number
   /** Undefined while it cannot be reached. */
-  readonly life: Life | undefined
+  readonly incarnation: Incarnation | undefined
   linkUp(peer: End): void
 }
 
@@ -41,6 +41,8 @@ export class Links {
   readonly #cuts: number[]
   readonly #extraMs: number[]
   readonly #carrier: Carrier | undefined
+  /** Whether the graph has a link between two ends. */
+  #hasLink: (a: End, b: End) => boolean = () => true
   faults = noFaults
 
   constructor(scheduler: Scheduler, ends: readonly End[], settings: Scenario['network'], carrier?: Carrier) {
@@ -71,7 +73,7 @@ export class Links {
   }
 
   #isCut(from: End, to: End): boolean {
-    return this.#cuts[this.#index(from, to)]! > 0
+    return this.#cuts[this.#index(from, to)]! > 0 || !this.#hasLink(from, to)
   }
 
   /** Delivers a message to whoever is at the other end, unless the stream breaks before. */
@@ -102,7 +104,7 @@ export class Links {
 
   #deliver(stream: Stream, to: End, at: number, deliver: () => void): void {
     const { epoch } = stream
-    this.#scheduler.after(at - this.#scheduler.now, to.life, () => {
+    this.#scheduler.after(at - this.#scheduler.now, to.incarnation, () => {
       if (stream.epoch === epoch) deliver()
     })
   }
@@ -112,7 +114,7 @@ export class Links {
     const stream = this.#stream(from, to)
     if (!stream.isUp) return Promise.reject(new MupibError('stopped', 'no link'))
     // The asking process may have been replaced by the time the answer arrives.
-    const { life } = from
+    const { incarnation } = from
     const { epoch } = stream
     return new Promise((resolve, reject) => {
       const settle = (run: () => void): void => {
@@ -121,8 +123,8 @@ export class Links {
         run()
       }
       const end = (code: 'timeout' | 'stopped') => (): void => settle(() => reject(new MupibError(code, 'no answer')))
-      const timer = this.#scheduler.after(silenceMs, life, end('timeout'))
-      const breakOff = (): void => void this.#scheduler.after(0, life, end('stopped'))
+      const timer = this.#scheduler.after(silenceMs, incarnation, end('timeout'))
+      const breakOff = (): void => void this.#scheduler.after(0, incarnation, end('stopped'))
       stream.questions.add(breakOff)
       const reply = (run: () => void, length = 0): void => {
         if (stream.epoch === epoch) this.send(to, from, () => settle(run), length)
@@ -158,22 +160,28 @@ export class Links {
 
   #dial(a: End, b: End): void {
     const stream = this.#stream(a, b)
-    if (stream.isDialling || stream.isUp || a === b) return
+    if (stream.isDialling || stream.isUp || a === b || !this.#hasLink(a, b)) return
     stream.isDialling = true
     const { random } = this.#scheduler
     this.#scheduler.after(1 + random.below(this.#settings.redialMs), undefined, () => {
       stream.isDialling = false
-      if (stream.isUp || this.#isCut(a, b) || this.#isCut(b, a) || !a.life || !b.life) return
+      if (stream.isUp || this.#isCut(a, b) || this.#isCut(b, a) || !a.incarnation || !b.incarnation) return
       stream.isUp = true
       stream.arrivals.fill(0)
-      this.#scheduler.after(0, a.life, () => a.linkUp(b))
-      this.#scheduler.after(0, b.life, () => b.linkUp(a))
+      this.#scheduler.after(0, a.incarnation, () => a.linkUp(b))
+      this.#scheduler.after(0, b.incarnation, () => b.linkUp(a))
     })
   }
 
   /** A process came up or ended: its streams are dialled, or break. */
   changed(end: End): void {
     for (const peer of this.#ends) if (peer !== end) this.break(end, peer)
+  }
+
+  /** Keeps only the links of a graph from now on. The other streams break, and `healAll` does not bring them back. */
+  keepOnly(hasLink: (a: End, b: End) => boolean): void {
+    this.#hasLink = hasLink
+    for (const a of this.#ends) for (const b of this.#ends) if (this.isUp(a, b) && !hasLink(a, b)) this.break(a, b)
   }
 
   /** Cuts one direction. Neither end notices. */

@@ -2,7 +2,7 @@
 // may take the longest timeout that the faults have left a validator with (rule 10). The allowance on top is for what takes time without being anybody's fault.
 // Each view that a penalty takes from a sound leader adds one, up to f + 1 (rule 5e).
 import { faultsTolerated } from '../../../proto/chain.ts'
-import { isTangled, losersOf, type Scenario } from './scenario.ts'
+import { hasBrokenSequences, losersOf, nodesOf, type Scenario } from './scenario.ts'
 
 /**
  * Allows for announcements and fetches, which pause for up to this long without progress and then give up on a silent
@@ -45,7 +45,8 @@ function faultyInRow(faulty: ReadonlySet<number>, validators: number): number {
 /** Milliseconds after the end of all faults within which the new record must be final on every sound validator. */
 export function boundOf(scenario: Scenario, timeoutsMs: readonly number[], penalisedViews = 0): number {
   const { network, validators, timing } = scenario
-  const hopMs = network.delayMs + network.jitterMs
+  // in a sparse graph, a message may pass all other nodes
+  const hopMs = (network.delayMs + network.jitterMs) * (scenario.graph?.lasts ? Math.max(1, nodesOf(scenario) - 1) : 1)
   // on links slower than the timeout nothing becomes final until that has grown
   let learningMs = 0
   let grownMs = Math.max(timing.timeoutMs, Math.min(...timeoutsMs))
@@ -54,7 +55,7 @@ export function boundOf(scenario: Scenario, timeoutsMs: readonly number[], penal
   const lost = Math.min(penalisedViews, faultsTolerated(validators) + 1)
   // each charter orders the validators anew, and their round begins again
   const views = (scenario.changes ? 2 * faulty.size : faultyInRow(faulty, validators)) + 2 + lost
-  const pausesMs = allowanceMs + (isTangled(scenario) ? begunPauseMs : 0)
+  const pausesMs = allowanceMs + (hasBrokenSequences(scenario) ? begunPauseMs : 0)
   return Math.ceil(learningMs + views * Math.max(grownMs, ...timeoutsMs) + network.redialMs + 12 * hopMs + pausesMs)
 }
 

@@ -1,13 +1,23 @@
-// Who takes part in a consensus simulation: keys, genesis, and the records that banks publish to give validators work.
+// Who takes part in a consensus simulation: keys, genesis, and the records that banks and an auditor sign to give validators work.
 
 import { LRUCache } from 'lru-cache'
 import type { Timing } from '../../../consensus/types.ts'
+import { layOutTokens } from '../../../node/ledger/form.ts'
 import { bytesEqual } from '../../../proto/bytes.ts'
 import { type Governance, type NamedKey, newestRules } from '../../../proto/charter/charter.ts'
 import { type Digest, sha256, sha256Hex, zeroDigest } from '../../../proto/crypto/hash.ts'
-import { type SigningKey, signingKeyFromSeed } from '../../../proto/crypto/keys.ts'
+import { type SigningKey, signatureBytes, signingKeyFromSeed } from '../../../proto/crypto/keys.ts'
 import { createGenesis, type Genesis } from '../../../proto/genesis.ts'
-import { type Publication, type Revocation, type SignedRecord, signRecord } from '../../../proto/records.ts'
+import { type PaymentHeading, paymentDigest, returnTo } from '../../../proto/payment/payment.ts'
+import {
+  type Publication,
+  type Revocation,
+  type SignedRecord,
+  signRecord,
+  type TokenBlock,
+  unnumbered,
+} from '../../../proto/records.ts'
+import { signPayload } from '../../../proto/token.ts'
 import { epochMs } from '../../simulated/scheduler.ts'
 
 const keys = new Map<string, SigningKey>()
@@ -33,6 +43,7 @@ export const governorsNamed = (word: string): NamedKey[] =>
 export const governance: Governance = { rules: newestRules, governors: governorsNamed('governor'), threshold: 2 }
 
 const dayMs = 86_400_000
+const times = { issuedAt: epochMs, payBy: epochMs + dayMs, expiry: epochMs + 2 * dayMs }
 const validity = { notBefore: epochMs - dayMs, notAfter: epochMs + 365 * dayMs }
 /** Banks whose records keep validators busy; one more is there for the record that shows whether they have recovered. */
 export const banks = 3
@@ -54,7 +65,7 @@ interface Settings {
   readonly isGoverned?: boolean | undefined
 }
 
-/** A network of validators and three banks. */
+/** A network of validators, the banks and an auditor. */
 export function genesisOf(validators: number, timing: Timing, settings: Settings = {}): Genesis {
   const name = JSON.stringify([validators, timing, settings])
   const genesis = geneses.get(name) ?? newGenesis(validators, timing, settings)
@@ -78,12 +89,15 @@ function newGenesis(validators: number, timing: Timing, settings: Settings): Gen
       name: `v${index}`,
       publicKey: keyOf(`v${index}`).publicKey,
     })),
-    members: Array.from({ length: banks + 1 }, (_, index) => {
-      const { publicKey } = keyOf(`bank-${index}`)
-      const certificateDer = certificateOf(`bank-${index}`)
+    members: Array.from({ length: banks + 2 }, (_, index) => {
+      const name = index > banks ? 'auditor' : `bank-${index}`
+      const { publicKey } = keyOf(name)
+      const certificateDer = certificateOf(name)
       const end = index === 0 && expiresAt !== undefined ? { notAfter: epochMs + expiresAt } : {}
       const certificate = { fingerprint: sha256Hex(certificateDer), publicKey, ...validity, ...end }
-      return { name: `bank-${index}`, role: 'bank' as const, certificate, certificateDer, tokenValue: 1n }
+      const role =
+        name === 'auditor' ? { role: 'auditor' as const, tokenValue: 0n } : { role: 'bank' as const, tokenValue: 1n }
+      return { name, ...role, certificate, certificateDer }
     }),
   })
 }
@@ -95,11 +109,43 @@ export function revocationOf(network: Digest): SignedRecord {
   return signRecord<Revocation>({ kind: 'revocation', ...links, certificate, reason: 'search' }, keyOf('authority'))
 }
 
-/** Signs the publications of a bank, one after the other. */
+/** Lays out a holder's payment with one token of an unknown bank. It costs validators one check of a signature. */
+function paymentOf(network: Digest, holder: SigningKey, heading: PaymentHeading): ReturnType<typeof layOutTokens> {
+  const group = { bank: zeroDigest, publication: 1, value: 1n, ...times, holder: holder.publicKey }
+  const payment = { ...heading, tokens: [{ group, index: 0, signature: new Uint8Array(signatureBytes) }] }
+  return layOutTokens([{ ...payment, signature: signPayload(paymentDigest(network, payment), holder) }])
+}
+
+/** Names one of the auditor's token blocks. A rival has the number and the predecessor of the block with `isRival` unset. */
+export interface BlockName {
+  readonly user: number
+  readonly number: number
+  readonly isRival: boolean
+}
+
+/** Signs a token block of the auditor. The same name always gives the same block. */
+export function tokenBlockOf(network: Digest, { user, number, isRival }: BlockName): SignedRecord<TokenBlock> {
+  const holder = keyOf(`user-${user}`)
+  const previous =
+    number === 1 ? zeroDigest : tokenBlockOf(network, { user, number: number - 1, isRival: false }).digest
+  const links = { network, signer: sha256Hex(certificateOf('auditor')), number, previous, user: holder.publicKey }
+  const terms = number === 1 ? ({ w0: 10, model: 'neutral', rounding: 'floor' } as const) : undefined
+  const content = paymentOf(network, holder, { auditor: 'auditor', time: epochMs + number, information: zeroDigest })
+  return signRecord<TokenBlock>({ kind: 'tokenBlock', ...links, ...content, terms, pending: isRival }, keyOf('auditor'))
+}
+
+export function batchOf(network: Digest, names: readonly BlockName[]): SignedRecord {
+  const blocks = names.map(name => tokenBlockOf(network, name))
+  const { signer } = blocks[0]!.record
+  return signRecord({ kind: 'tokenBatch', network, signer, ...unnumbered, blocks }, keyOf('auditor'))
+}
+
+/** Signs the publications and the returns of a bank, one after the other. */
 export class Bank {
   readonly #network: Digest
   readonly #index: number
   #last = { number: 0, digest: zeroDigest }
+  #lastReturn = this.#last
 
   constructor(network: Digest, index: number) {
     this.#network = network
@@ -113,12 +159,30 @@ export class Bank {
     return signed
   }
 
+  /** A commit stores a publication again, which hides that it was not on disk before the vote. A return shows that. */
+  takeBack(): SignedRecord {
+    const name = `bank-${this.#index}`
+    const number = this.#lastReturn.number + 1
+    const links = {
+      network: this.#network,
+      signer: sha256Hex(certificateOf(name)),
+      number,
+      previous: this.#lastReturn.digest,
+    }
+    const holder = keyOf('user-0')
+    const { groups, transactions } = paymentOf(this.#network, holder, returnTo(name, epochMs + number))
+    const signed = signRecord(
+      { kind: 'return', ...links, user: holder.publicKey, groups, payment: transactions[0]! },
+      keyOf(name),
+    )
+    this.#lastReturn = { number, digest: signed.digest }
+    return signed
+  }
+
   /** Signs a publication for any place in its sequence. The ledger refuses any value but 1. */
   sign(number: number, previous: Digest, content: string, value = 1n): SignedRecord {
     const name = `bank-${this.#index}`
-    const times = { issuedAt: epochMs, payBy: epochMs + dayMs, expiry: epochMs + 2 * dayMs }
     const links = { network: this.#network, signer: sha256Hex(certificateOf(name)), number, previous }
-    // Only one token. With more, a commit would store the record again, and hide that it was not on disk.
     const hashes = sha256(Buffer.from(`${name} ${content}`))
     return signRecord<Publication>({ kind: 'publication', value, ...links, ...times, hashes }, keyOf(name))
   }

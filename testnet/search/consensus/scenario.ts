@@ -2,9 +2,12 @@
 //
 // A plain scenario has up to f validators that are faulty for good: they are adversaries, die, execute wrongly, have a
 // clock that is seconds off, or lose their store. It has up to eight temporary faults of any validators, and sometimes
-// links that take up to three view timeouts for good. Three banks send records. In half of the scenarios with a tangle,
-// a bank also loses its certificate or runs out of its budget. In half of the sieved ones, validators must run out of
-// work without a new record, which would hide that they are stuck.
+// links that take up to three view timeouts for good. Three banks send records, and in a third of the
+// scenarios an auditor sends token blocks. In some, banks sign broken sequences of records, and in half of those a bank
+// also loses its certificate or runs out of its budget. In half of the scenarios with a message filter, validators must
+// run out of work without a new record, which would hide that they are stuck.
+//
+// Stored scenarios call a message filter `sieve`, and a record of a broken sequence `tangle`.
 //
 // Some halts of consensus need a liar who times single finalizations. No scenario has one, so the search misses those
 // halts, and also the removal of rule 1c or 7b. The tests in consensus/ notice about twice as many removed statements
@@ -13,7 +16,8 @@ import { adversaryNames } from '../../../consensus/adversaries/index.ts'
 import { Random } from '../../../consensus/random.ts'
 import type { Timing } from '../../../consensus/types.ts'
 import { faultsTolerated, type VoteKind } from '../../../proto/chain.ts'
-import { banks } from './network.ts'
+import type { Graph } from '../../network/fault-proxy/topology.ts'
+import { type BlockName, banks } from './network.ts'
 
 /**
  * Begins at a virtual millisecond, and ends after `lastsMs` or with all others. With `seal`, `at` counts from the first
@@ -50,8 +54,10 @@ export interface Submission {
   readonly bank: number
   readonly nodes: readonly number[]
   readonly gossips: boolean
-  /** Set if the bank is dishonest. `follows` is the place of an earlier submission, counted back from this one. */
+  /** Set if the bank breaks its sequence. `follows` is the place of an earlier submission, counted back from this one. */
   readonly tangle?: { readonly follows: number; readonly step: number; readonly isInvalid: boolean }
+  /** Set if the auditor submits in place of the bank: one token block alone, or a batch. */
+  readonly sends?: { readonly alone: BlockName } | { readonly batch: readonly BlockName[] }
 }
 
 /** Probabilities for each message. */
@@ -65,10 +71,10 @@ export interface LinkFaults {
 }
 
 /**
- * Probabilities that a validator misses all messages of a kind in a view: see sieve.ts. `notarize` and `nullify` are votes and
+ * Probabilities that a validator misses all messages of a kind in a view: see message-filter.ts. `notarize` and `nullify` are votes and
  * certificates, `finalize` only votes, `data` its fetches, gossip and announcements.
  */
-export type SieveRates = Readonly<Record<VoteKind | 'proposal' | 'finalization' | 'data', number>>
+export type FilterRates = Readonly<Record<VoteKind | 'proposal' | 'finalization' | 'data', number>>
 
 /** A charter. It is submitted at a virtual millisecond, or later once the epoch before it has begun. */
 export interface CharterStep {
@@ -89,8 +95,8 @@ export interface Changes {
   readonly steps: readonly CharterStep[]
   /** Genesis names governors. Otherwise the authority and the validators approve the first charter. */
   readonly isGoverned: boolean
-  /** Around each seal, a sieve holds messages back, or the processes are parted: see boundary.ts. */
-  readonly sieve?: SieveRates | undefined
+  /** Around each seal, a filter holds messages back, or the processes are partitioned: see boundary.ts. */
+  readonly sieve?: FilterRates | undefined
   readonly isParted?: boolean | undefined
   /** Retired keys turn Byzantine: see retired.ts. */
   readonly isBetrayed: boolean
@@ -102,10 +108,15 @@ export interface Scenario {
   readonly changes?: Changes
   readonly timing: Timing
   readonly network: { readonly delayMs: number; readonly jitterMs: number; readonly redialMs: number }
+  /** From a virtual millisecond on, only these links exist. Unless the graph `lasts`, it ends with all faults. */
+  readonly graph?: { readonly links: Graph<number>; readonly at: number; readonly lasts: boolean } | undefined
   readonly linkFaults: LinkFaults
-  readonly sieve?: SieveRates | undefined
+  /** The rates of the message filter, if there is one. */
+  readonly sieve?: FilterRates | undefined
   /** Adversaries by validator: the name of one that ships, or a file. */
   readonly byzantine: Readonly<Record<number, string>>
+  /** The file of a variant of the rules, which all validators run. */
+  readonly variant?: string | undefined
   readonly deadAtEnd: readonly number[]
   /** From which height on a validator's execution goes wrong. */
   readonly wrongFrom: Readonly<Record<number, number>>
@@ -126,7 +137,9 @@ export interface Scenario {
 
 export const nodesOf = ({ validators, changes }: Scenario): number => validators + (changes?.newcomers ?? 0)
 
-export const isTangled = ({ submissions }: Scenario): boolean => submissions.some(({ tangle }) => tangle)
+/** Returns whether some records may wait for ever. */
+export const hasBrokenSequences = ({ submissions }: Scenario): boolean =>
+  submissions.some(({ tangle, sends }) => tangle || sends)
 
 /** Returns the validators that lose their stores. */
 export const losersOf = ({ faults }: Pick<Scenario, 'faults'>): number[] =>
@@ -165,7 +178,7 @@ export interface Wish {
 const driftMs = 500
 
 /** Kinds of schedules. They take turns, each for a million seeds. */
-const kinds = { plain: drawPlain, sieved: drawSieved, long: drawLong, sparse: drawSparse }
+const kinds = { plain: drawPlain, sieved: drawFiltered, long: drawLong, sparse: drawSparse }
 
 /** Draws the scenario of a seed. */
 export function drawScenario(seed: number, wish: Wish = {}): Scenario {
@@ -176,18 +189,18 @@ export function drawScenario(seed: number, wish: Wish = {}): Scenario {
 
 const leftAlone = ({ timing }: Scenario) => ({ isLeftAlone: true, timing: { ...timing, idleMs: 3_600_000 } })
 
-/** Draws a few records that only one validator gets each, and a sieve for votes. No later work comes to their help. */
+/** Draws a few records that only one validator gets each, and a filter for votes. No later work comes to their help. */
 function drawSparse(seed: number, wish: Wish): Scenario {
   const random = new Random(seed).fork(9)
-  const sieved = drawSieved(seed, wish)
+  const filtered = drawFiltered(seed, wish)
   const submissions = Array.from({ length: random.between(1, banks) }, (_, bank) => ({
-    at: random.between(1, sieved.healMs / 2),
+    at: random.between(1, filtered.healMs / 2),
     bank,
-    nodes: [random.below(sieved.validators)],
+    nodes: [random.below(filtered.validators)],
     gossips: false,
   }))
-  const sieve = { ...sieved.sieve!, notarize: random.pick([0, 0.5, 0.9]), finalize: random.pick([0, 0.5]) }
-  return { ...sieved, ...leftAlone(sieved), sieve, submissions }
+  const rates = { ...filtered.sieve!, notarize: random.pick([0, 0.5, 0.9]), finalize: random.pick([0, 0.5]) }
+  return { ...filtered, ...leftAlone(filtered), sieve: rates, submissions }
 }
 
 /**
@@ -217,12 +230,12 @@ function drawLong(seed: number, wish: Wish): Scenario {
   return { ...plain, healMs, faults, submissions: [...work, ...others] }
 }
 
-/** Draws a sieve, more work, and quick restarts in place of most other faults, so that the chain grows while little of it is final. */
-function drawSieved(seed: number, wish: Wish): Scenario {
+/** Draws a message filter, more work, and quick restarts in place of most other faults, so that the chain grows while little of it is final. */
+function drawFiltered(seed: number, wish: Wish): Scenario {
   const random = new Random(seed).fork(7)
   const plain = drawPlain(seed, { ...wish, isSlow: false })
   const { validators, healMs } = plain
-  const sieve = {
+  const rates = {
     proposal: random.pick([0, 0.15, 0.3]),
     notarize: random.pick([0, 0, 0.15]),
     nullify: random.pick([0, 0, 0.3]),
@@ -240,7 +253,7 @@ function drawSieved(seed: number, wish: Wish): Scenario {
   const work = drawSubmissions(random, validators, healMs).map(one => ({ ...one, bank: 2, nodes: everybody }))
   const others = plain.submissions.map(one => ({ ...one, bank: one.bank % 2 }))
   const alone = random.chance(0.5) && leftAlone(plain)
-  return { ...plain, ...alone, sieve, faults: [...kept, ...restarts], submissions: [...work, ...others] }
+  return { ...plain, ...alone, sieve: rates, faults: [...kept, ...restarts], submissions: [...work, ...others] }
 }
 
 function drawPlain(seed: number, wish: Wish): Scenario {
@@ -255,7 +268,7 @@ function drawPlain(seed: number, wish: Wish): Scenario {
   const delayMs = random.pick([1, 5, 20, 40])
   const isLossy = random.chance(0.5)
   const rate = (most: number): number => (isLossy && random.chance(0.5) ? (most * random.below(100)) / 100 : 0)
-  const tangle = drawTangle(new Random(seed).fork(5), validators, healMs)
+  const broken = drawBrokenSequences(new Random(seed).fork(5), validators, healMs)
   return {
     validators,
     timing,
@@ -269,8 +282,12 @@ function drawPlain(seed: number, wish: Wish): Scenario {
     ...roles,
     healMs,
     faults: drawFaults(random.fork(3), validators, healMs, roles.losesStore, wish.fault),
-    submissions: [...drawSubmissions(random.fork(4), validators, healMs), ...tangle],
-    ...(tangle.length > 0 ? { bankEnds: drawBankEnd(new Random(seed).fork(6), healMs) } : {}),
+    submissions: [
+      ...drawSubmissions(random.fork(4), validators, healMs),
+      ...broken,
+      ...drawTokenBlocks(new Random(seed).fork(11), validators, healMs),
+    ],
+    ...(broken.length > 0 ? { bankEnds: drawBankEnd(new Random(seed).fork(6), healMs) } : {}),
     banksRepeat: wish.banksRepeat ?? random.chance(0.6),
   }
 }
@@ -387,7 +404,7 @@ function drawSubmissions(random: Random, validators: number, until: number): Sub
  * In one schedule of four, two banks also sign records that repeat or skip a number, follow any other record, or are invalid. They come in any order,
  * and in bursts, so that refusals meet blocks that are not final yet.
  */
-function drawTangle(random: Random, validators: number, until: number): Submission[] {
+function drawBrokenSequences(random: Random, validators: number, until: number): Submission[] {
   if (random.chance(0.75)) return []
   const all = [...Array(validators).keys()]
   const bursts = Array.from({ length: random.between(1, 3) }, () => random.below(until - 100))
@@ -402,6 +419,27 @@ function drawTangle(random: Random, validators: number, until: number): Submissi
       isInvalid: random.chance(0.2),
     },
   }))
+}
+
+/**
+ * In one schedule of three, the auditor sends a few token blocks of two users again and again, alone and in batches, to
+ * different validators. Some have a rival for their number, and some come before their predecessor.
+ */
+function drawTokenBlocks(random: Random, validators: number, until: number): Submission[] {
+  if (random.chance(2 / 3)) return []
+  const all = [...Array(validators).keys()]
+  const bursts = Array.from({ length: random.between(1, 3) }, () => random.below(until - 100)).sort((a, b) => a - b)
+  return bursts.flatMap((at, burst) => {
+    const names = [0, 1].flatMap(user => [1, 2].map(step => ({ user, number: burst + step })))
+    const draw = (): BlockName[] => random.shuffle(names).map(name => ({ ...name, isRival: random.chance(0.15) }))
+    return Array.from({ length: random.between(3, 6) }, () => ({
+      at: at + random.below(random.pick([1, 100])),
+      bank: 0,
+      nodes: random.shuffle(all).slice(0, random.pick([1, 1, 2, validators])),
+      gossips: random.chance(0.3),
+      sends: random.chance(0.5) ? { alone: draw()[0]! } : { batch: draw().slice(random.below(names.length)) },
+    }))
+  })
 }
 
 function drawBankEnd(random: Random, until: number): NonNullable<Scenario['bankEnds']> {

@@ -2,11 +2,13 @@
 import { describe, expect, test } from 'vitest'
 import { adversaryNames } from '../../../consensus/adversaries/index.ts'
 import { faultsTolerated } from '../../../proto/chain.ts'
+import { hasLink, reachedFrom } from '../../network/fault-proxy/topology.ts'
 import { type Outcome, play, runSeed, type Search } from '../seeds.ts'
 import { drawChanges } from './changes.ts'
 import { faultyLeaders } from './liveness.ts'
 import { drawScenario, type Scenario } from './scenario.ts'
 import knownSeeds from './seeds.json' with { type: 'json' }
+import { withGraph } from './sparse-graphs.ts'
 import traces from './traces.json' with { type: 'json' }
 import { exhaustiveCases, twinsScenario } from './twins.ts'
 
@@ -78,6 +80,11 @@ describe('no schedule breaks a rule', () => {
 
   test('in which a node restarts in an ended epoch, or a standby or a re-keyed validator misses a finalization', async () => {
     expect(await problems([477, 4319, 1_000_249, 1_000_451, 3_000_839, 3_004_849], { changes: true })).toEqual([])
+  })
+
+  test('in sparse graphs, also with changes of validators', async () => {
+    expect(await problemsFrom(4_000_001, 8)).toEqual([])
+    expect(await problemsFrom(4_000_001, 4, { changes: true })).toEqual([])
   })
 
   test('with f twins', async () => {
@@ -157,6 +164,20 @@ describe('what is drawn', () => {
     expect(steps.some(({ validators }) => validators.length === 4 && Math.min(...validators) === 4)).toBe(true)
     expect([steps.some(({ rival }) => rival), steps.some(({ rekeyed }) => rekeyed.length > 0)]).toEqual([true, true])
     expect(changed.some(({ twins }) => twins)).toBe(true)
+  })
+
+  test('of graphs: few links, which join the sound validators of each epoch; none below their range', () => {
+    const sparse = seedsFrom(4_000_000, 300).flatMap(seed => {
+      const { graph, changes, ...scenario } = withGraph(seed, drawChanges(seed))
+      return graph ? { scenario, steps: changes!.steps, links: graph.links } : []
+    })
+    for (const { scenario, steps, links } of sparse)
+      for (const list of [seedsFrom(0, scenario.validators), ...steps.map(({ validators }) => validators)]) {
+        const sound = list.filter(node => !faultyLeaders(scenario).has(node))
+        expect(reachedFrom(sound[0]!, sound, (a, b) => hasLink(links, a, b))).toHaveLength(sound.length)
+      }
+    expect(sparse.filter(({ scenario, links }) => links.length <= scenario.validators).length).toBeGreaterThan(100)
+    expect(drawn.map((scenario, at) => withGraph(at + 1, scenario))).toEqual(drawn)
   })
 
   test('of twins: all ways to part five processes in two, in four views, once each; then deeper ones', () => {

@@ -1,8 +1,9 @@
 // One schedule of consensus alone: validators run in virtual time under a scenario's faults until all of these end. Then a new record must become
 // final everywhere in time. Everything follows from the seed.
 //
-// I1, I5 and I7 are watched throughout. After a tangle, all validators must also run out of work. Every 97th seed runs
-// twice (I13), with real signatures. A schedule in which nothing became final during the faults counts as unknown.
+// I1, I5 and I7 are watched throughout. After broken sequences of records, all validators must also run out of work. Every
+// 97th seed runs twice (I13), with real signatures. A schedule in which nothing became final during the faults counts as
+// unknown.
 //
 // Two checks are stricter than in experiments. Validators that all skip a check still agree, so I1 also validates each
 // final block: its network, its time, its parent's outcome, and that no record occurs twice. And a validator that
@@ -17,21 +18,23 @@ import { createVotes } from '../../../consensus/invariants/votes.ts'
 import { viewOf } from '../../../consensus/state.ts'
 import type { CoreEvent, Message } from '../../../consensus/types.ts'
 import type { InjectedMachineFor } from '../../../node/validator/replica/fault-injection.ts'
+import type { Peers } from '../../../node/validator/replica/replica.ts'
 import { faultsTolerated } from '../../../proto/chain.ts'
+import { MupibError } from '../../../proto/errors.ts'
 import { type Genesis, genesisHash } from '../../../proto/genesis.ts'
 import type { SignedRecord } from '../../../proto/records.ts'
 import { firstViewOf } from '../../../proto/views.ts'
 import type { FetchRequest, FetchResponse } from '../../../proto/wire/validator-messages.ts'
+import { decodeFetchResponse, encodeFetchResponse } from '../../../proto/wire/validator-messages.ts'
 import { injectedOf } from '../../network/byzantine/injected.ts'
 import { epochMs, Scheduler } from '../../simulated/scheduler.ts'
 import { FaultInjector } from './faults.ts'
 import { Links } from './links.ts'
 import { boundOf, faultyLeaders, HealingTimeouts } from './liveness.ts'
-import { Bank, banks, genesisOf, revocationOf } from './network.ts'
+import { MessageFilter } from './message-filter.ts'
+import { Bank, banks, batchOf, genesisOf, revocationOf, tokenBlockOf } from './network.ts'
 import { type OwnAdversaries, watched } from './own-adversaries.ts'
-import { peersOf } from './peers.ts'
-import { isTangled, leadMsOf, nodesOf, type Scenario } from './scenario.ts'
-import { Sieve } from './sieve.ts'
+import { hasBrokenSequences, leadMsOf, nodesOf, type Scenario, type Submission } from './scenario.ts'
 import { Succession } from './succession.ts'
 import { Validator, type World } from './validator.ts'
 import { viewText, Words } from './words.ts'
@@ -78,7 +81,7 @@ class Schedule implements World {
   readonly #words = new Words()
   readonly #faults: FaultInjector
   readonly #succession: Succession | undefined
-  #sieve: Sieve | undefined
+  #filter: MessageFilter | undefined
   #phase: 'faults' | 'alone' | 'recovery' = 'faults'
   #isCaught = false
   /** Views in which an honest validator has skipped a sound leader for a penalty, since the faults ended. */
@@ -94,7 +97,8 @@ class Schedule implements World {
     // twins have work for one view after the other
     this.genesis = genesisOf(scenario.validators, scenario.timing, {
       proposalRecords: scenario.twins && 1,
-      isGoverned: scenario.changes?.isGoverned,
+      // batches need the newest rules, which only a governed genesis names
+      isGoverned: scenario.changes?.isGoverned ?? scenario.submissions.some(({ sends }) => sends),
       ...scenario.bankEnds,
     })
     const validity = createValidity(genesisHash(this.genesis), at => epochMs + at + leadMsOf(scenario))
@@ -105,25 +109,29 @@ class Schedule implements World {
     const all = [...Array(nodesOf(scenario)).keys()]
     const conspiracy = new WeakMap<object, 0 | 1>()
     this.validators = [...all, ...(scenario.twins?.of ?? [])].map((index, position) => {
-      const injected = this.#adversaryOf(index, conspiracy, own)
-      return new Validator(this, position, { index, injected, wrongFrom: scenario.wrongFrom[index] })
+      const injected = this.#injectedAt(index, conspiracy, own)
+      const isAdversary = index in scenario.byzantine
+      return new Validator(this, position, { index, injected, isAdversary, wrongFrom: scenario.wrongFrom[index] })
     })
     this.links = new Links(this.scheduler, this.validators, scenario.network)
     this.#faults = new FaultInjector(this, scenario)
-    this.#sieve = scenario.sieve && new Sieve(scenario.sieve, scenario.timing.timeoutMs, this.scheduler.fork('sieve'))
+    this.#filter =
+      scenario.sieve && new MessageFilter(scenario.sieve, scenario.timing.timeoutMs, this.scheduler.fork('sieve'))
   }
 
-  #adversaryOf(node: number, conspiracy: WeakMap<object, 0 | 1>, own: OwnAdversaries): InjectedMachineFor | undefined {
-    const { byzantine } = this.#scenario
+  #injectedAt(node: number, conspiracy: WeakMap<object, 0 | 1>, own: OwnAdversaries): InjectedMachineFor | undefined {
+    const { byzantine, variant: file } = this.#scenario
+    const load = (kind: string, name: string) =>
+      watched(own[name]!(), error => this.#violate(kind, `${name} throws at v${node}: ${error}`))
+    const variant = file === undefined ? undefined : load('variant', file)
     const name = byzantine[node]
-    if (!name) return undefined
-    const threw = (error: unknown): void => this.#violate('adversary', `${name} throws at v${node}: ${error}`)
-    const adversary = isAdversaryName(name) ? name : watched(own[name]!(), threw)
+    if (!name) return variant && injectedOf(undefined, this.#seed, new Set(), variant)
+    const adversary = isAdversaryName(name) ? name : load('adversary', name)
     return (honest, config, restored) => {
       // a core knows others by their places in its epoch's list
       const list = this.validators[node]!.listAt(firstViewOf(config.seals?.length ?? 0))
       const accomplices = new Set(list.flatMap((other, place) => (other !== node && byzantine[other] ? place : [])))
-      return injectedOf(adversary, this.#seed, accomplices, conspiracy)(honest, config, restored)
+      return injectedOf(adversary, this.#seed, accomplices, variant, conspiracy)(honest, config, restored)
     }
   }
 
@@ -145,7 +153,7 @@ class Schedule implements World {
     if (this.#phase === 'faults' && this.#succession?.boundary.passes(from, to, message, view) === false) return false
     // A twin that got its copy's votes before it may sign would take its own store for an old one.
     if (from.signing === 'asking') return true
-    if (this.#sieve) return this.#sieve.passes(message, view, (message ? to : from).position, this.scheduler.now)
+    if (this.#filter) return this.#filter.passes(message, view, (message ? to : from).position, this.scheduler.now)
     const sides = view > this.#joinedView ? this.#scenario.twins?.sides[view - 1] : undefined
     return sides === undefined || sides[from.position] === sides[to.position]
   }
@@ -238,15 +246,21 @@ class Schedule implements World {
   }
 
   #submitAll(): SignedRecord[] {
-    const issuers = Array.from({ length: banks }, (_, index) => new Bank(genesisHash(this.genesis), index))
+    const network = genesisHash(this.genesis)
+    const issuers = Array.from({ length: banks }, (_, index) => new Bank(network, index))
     const records: SignedRecord[] = []
-    for (const { bank, at, nodes, gossips, tangle } of this.#scenario.submissions) {
+    const recordOf = ({ bank, tangle: broken, sends }: Submission): SignedRecord => {
+      if (sends) return 'alone' in sends ? tokenBlockOf(network, sends.alone) : batchOf(network, sends.batch)
       const issuer = issuers[bank]!
-      const last = tangle && records.at(-tangle.follows)
-      const number = Math.max(2, (last?.record.number ?? 0) + (tangle?.step ?? 0))
-      const signed = last
-        ? issuer.sign(number, last.digest, `tangle ${records.length}`, tangle.isInvalid ? 2n : 1n)
-        : issuer.publish()
+      const last = broken && records.at(-broken.follows)
+      const number = Math.max(2, (last?.record.number ?? 0) + (broken?.step ?? 0))
+      if (last) return issuer.sign(number, last.digest, `tangle ${records.length}`, broken.isInvalid ? 2n : 1n)
+      // A broken sequence consists of publications, and needs others to collide with.
+      return bank === 0 || hasBrokenSequences(this.#scenario) ? issuer.publish() : issuer.takeBack()
+    }
+    for (const submission of this.#scenario.submissions) {
+      const { at, nodes, gossips } = submission
+      const signed = recordOf(submission)
       records.push(signed)
       this.scheduler.after(at, undefined, () => {
         for (const node of nodes) this.validators[node]!.submit(signed.bytes, gossips)
@@ -255,7 +269,7 @@ class Schedule implements World {
     const revokedAt = this.#scenario.bankEnds?.revokedAt
     if (revokedAt !== undefined)
       this.scheduler.after(revokedAt, undefined, () => {
-        for (const validator of this.validators) validator.submit(revocationOf(genesisHash(this.genesis)).bytes, false)
+        for (const validator of this.validators) validator.submit(revocationOf(network).bytes, false)
       })
     return records
   }
@@ -282,7 +296,7 @@ class Schedule implements World {
     const sound = this.#lasting().filter(one => this.#succession?.stays(one) ?? true)
     let timeouts = new HealingTimeouts(sound, validators)
     const probe = records.pop()!
-    this.#sieve = undefined
+    this.#filter = undefined
     this.scheduler.after(0, undefined, () => void this.#faults.endAll())
     this.#phase = 'alone'
     if (this.#scenario.isLeftAlone) await this.#leaveAlone(sound, timeouts)
@@ -299,7 +313,7 @@ class Schedule implements World {
     })
     const isSound = (one: Validator): boolean =>
       one.hasDecided(probe.digest) &&
-      (one.signing === 'may' || one.signing === 'standby' || this.#faults.mayStaySuspended(one))
+      (one.signing === 'may' || one.signing === 'observer' || this.#faults.mayStaySuspended(one))
     const isOver = (): boolean => {
       timeouts.follow()
       return this.#violations.length > 0 || sound.every(isSound)
@@ -310,7 +324,7 @@ class Schedule implements World {
     if (end === 'time') end = await runToBound()
     if (end === 'done') {
       const recoveryMs = Math.round(this.scheduler.now - now)
-      if (isTangled(this.#scenario)) await this.#rest(sound, 4 * boundMs)
+      if (hasBrokenSequences(this.#scenario)) await this.#rest(sound, 4 * boundMs)
       return { recoveryMs, boundMs }
     }
     const late = `not decided everywhere within ${boundMs} ms of the end of all faults`
@@ -374,5 +388,52 @@ class Schedule implements World {
       boundMs: recovery?.boundMs ?? 0,
       isCaught: this.#isCaught,
     }
+  }
+}
+
+/**
+ * Returns the network of one validator. Like the real transport, it follows the roster: broadcasts go to the epoch's other
+ * validators, and requests may also go to nodes that no known epoch lists. Unlike the network of an experiment
+ * (testnet/simulated/consensus/peers.ts), it does not encode messages to count their bytes.
+ */
+export function peersOf(own: Validator, world: World): Peers {
+  const { validators, links, scheduler } = world
+  const others = validators.filter(peer => peer.index !== own.index)
+  const sendAll = (
+    to: number | undefined,
+    run: (peer: Validator) => void,
+    about: Message | number = own.view,
+  ): void => {
+    for (const peer of others) {
+      if (to === undefined ? !own.isFellow(peer) : own.numberOf(peer) !== to) continue
+      own.incarnation?.step()
+      if (!own.incarnation?.isAlive) return
+      if (world.connects(own, peer, about)) links.send(own, peer, () => peer.replica && run(peer))
+    }
+  }
+  const sendMessage = (to: number | undefined, message: Message): void =>
+    sendAll(to, peer => peer.receive(own, message), message)
+  const isAsked = (peer: Validator): boolean =>
+    own.isFellow(peer) || own.replica?.roster.lastEpochOf(peer.peerId) === undefined
+  const reachable = (): Validator[] =>
+    others.filter(peer => links.isUp(own, peer) && isAsked(peer) && world.connects(own, peer, own.view))
+  return {
+    send: sendMessage,
+    broadcast: message => sendMessage(undefined, message),
+    notify: (bytes, to) => sendAll(to, peer => peer.replica!.notified(peer.numberOf(own), bytes)),
+    publish: (_topic, bytes) => sendAll(undefined, peer => peer.isFellow(own) && peer.take(bytes, false)),
+    announce: (digests, to) => sendAll(to, peer => peer.replica!.announced(peer.numberOf(own), digests)),
+    reachable: () => [...new Set(reachable().map(peer => own.numberOf(peer)))],
+    blame: (peer, reason) => scheduler.note(`${own.index} blames ${peer}: ${reason}`),
+    request: async (to, request, { silenceMs }) => {
+      const peer = reachable().find(one => own.numberOf(one) === to)
+      if (!peer) throw new MupibError('stopped', 'no link')
+      const answer = async () => {
+        const honest = peer.replica!.answer(peer.numberOf(own), request)
+        return encodeFetchResponse(await (world.answer?.(peer, request, honest) ?? honest))
+      }
+      // A liar's answer has to be well-formed too.
+      return decodeFetchResponse(await links.ask(own, peer, silenceMs, answer))
+    },
   }
 }

@@ -85,13 +85,14 @@ function smallerThan(scenario: Scenario): Scenario[] {
     ...Object.entries(linkFaults).flatMap(([name, rate]) =>
       rate > 0 ? [{ linkFaults: { ...linkFaults, [name]: 0 } }] : [],
     ),
+    ...(scenario.graph ? [{ graph: undefined }] : []),
     ...(scenario.sieve ? [{ sieve: undefined }] : []),
     ...(network.jitterMs > 0 ? [{ network: { ...network, jitterMs: 0 } }] : []),
     ...(scenario.skewMs.some(skew => skew !== 0) ? [{ skewMs: [] }] : []),
     ...(healMs > 200 ? [0.5, 0.8].map(share => ({ healMs: Math.ceil(healMs * share) })) : []),
   ]
   const smaller = fewer.map(change => ({ ...scenario, ...change }))
-  return validators > validatorsMin && !scenario.twins && !scenario.changes
+  return validators > validatorsMin && !scenario.twins && !scenario.changes && !scenario.graph
     ? [among(scenario, validators - 1), ...smaller]
     : smaller
 }

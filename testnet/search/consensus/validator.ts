@@ -2,14 +2,16 @@
 import type { Observed } from '../../../consensus/invariants/invariant.ts'
 import type { Effect, HeldVotes, Message } from '../../../consensus/types.ts'
 import { viewTimeoutMs } from '../../../consensus/work.ts'
-import { codeOf, isSendersFault } from '../../../node/common/runtime/faults.ts'
-import type { Database } from '../../../node/common/storage/database.ts'
-import { newestVotesKey } from '../../../node/common/storage/keys.ts'
+import { withBatched } from '../../../node/ledger/leaves.ts'
+import { codeOf, isSendersFault } from '../../../node/platform/runtime/faults.ts'
+import type { Database } from '../../../node/platform/storage/database.ts'
+import { newestVotesKey } from '../../../node/platform/storage/keys.ts'
 import { type Home, openHome } from '../../../node/validator/home.ts'
 import type { StoredBlock } from '../../../node/validator/replica/chain-store.ts'
+import type { FinalRecord } from '../../../node/validator/replica/executor.ts'
 import type { InjectedMachineFor } from '../../../node/validator/replica/fault-injection.ts'
-import { allowRejoin, decodeHeldVotes } from '../../../node/validator/replica/journal.ts'
 import { type Peers, Replica } from '../../../node/validator/replica/replica.ts'
+import { allowRejoin, decodeHeldVotes } from '../../../node/validator/replica/write-ahead-log.ts'
 import { type Block, leaderOf, outcomeOf } from '../../../proto/chain.ts'
 import type { Epochs } from '../../../proto/charter/epochs.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
@@ -18,7 +20,7 @@ import type { Genesis } from '../../../proto/genesis.ts'
 import { epochOfView } from '../../../proto/views.ts'
 import type { FetchRequest, FetchResponse } from '../../../proto/wire/validator-messages.ts'
 import { worldFiles } from '../../simulated/files.ts'
-import type { Life, Party, Scheduler } from '../../simulated/scheduler.ts'
+import type { Incarnation, Party, Scheduler } from '../../simulated/scheduler.ts'
 import { storeIn } from '../../simulated/stores.ts'
 import type { End, Links } from './links.ts'
 import { nodeKeyOf } from './network.ts'
@@ -48,6 +50,8 @@ export interface ValidatorOptions {
   /** The number in its name: its index in genesis, or a higher one. Twins share one. */
   readonly index: number
   readonly injected?: InjectedMachineFor | undefined
+  /** `injected` is an adversary, and not only a variant of the rules. */
+  readonly isAdversary?: boolean
   /** From this height on it executes blocks wrongly. */
   readonly wrongFrom?: number | undefined
 }
@@ -67,7 +71,7 @@ const blocksPerEventMax = 200
 export class Validator implements End {
   readonly position: number
   readonly index: number
-  life: Life | undefined
+  incarnation: Incarnation | undefined
   replica: Replica | undefined
   /** The identity under which it connects. */
   peerId: string
@@ -75,6 +79,8 @@ export class Validator implements End {
   readonly #world: World
   readonly #options: ValidatorOptions
   readonly #folder: string
+  /** Where its chain has answered each record and each token block of a batch. */
+  readonly #answeredAt = new Map<Digest, string>()
   #home: Home | undefined
   #height = 0
   #clockMs = 0
@@ -98,12 +104,12 @@ export class Validator implements End {
 
   /** Starts from what the store holds. */
   start(): void {
-    if (this.life) return
-    const life = this.party.start()
-    this.life = life
+    if (this.incarnation) return
+    const incarnation = this.party.start()
+    this.incarnation = incarnation
     const fail = (error: unknown): void => this.#world.failed(this, error)
-    life.onError = fail
-    this.#world.scheduler.after(0, life, () => void this.#run().catch(fail))
+    incarnation.onError = fail
+    this.#world.scheduler.after(0, incarnation, () => void this.#run().catch(fail))
   }
 
   async #run(): Promise<void> {
@@ -123,8 +129,9 @@ export class Validator implements End {
       observe: effect => this.#observe(effect),
       wrote: () => {},
       provable: () => {},
-      committed: ({ tip }) => {
+      committed: ({ tip, records }) => {
         this.#committed()
+        this.#checkAnsweredOnce(records)
         // a later commit may still be on its way to the disk
         if (tip.block.digest === replica.executor.tip.block.digest) this.#checkWaiting()
       },
@@ -134,6 +141,8 @@ export class Validator implements End {
       stopped: failed,
     })
     this.replica = replica
+    // The worst that an adversary can do with the messages of others is to keep them.
+    if (this.#options.isAdversary) replica.relay.subscribersOf = () => []
     this.#fellows = []
     this.#followRoster()
     this.#watchForSpin()
@@ -146,9 +155,9 @@ export class Validator implements End {
 
   /** Ends the process at once. A power loss also discards what was not synced. */
   crash(losesPower: boolean): void {
-    if (!this.life) return
-    this.life.end()
-    this.life = undefined
+    if (!this.incarnation) return
+    this.incarnation.end()
+    this.incarnation = undefined
     this.replica = undefined
     this.#world.links.changed(this)
     if (losesPower) storeIn(this.#folder)?.losePower(this.#world.scheduler.random)
@@ -250,7 +259,7 @@ export class Validator implements End {
 
   /** Hands it a client's record, if it runs and its epoch lists it. */
   submit(bytes: Uint8Array, gossips: boolean): void {
-    if (this.isListed) this.#world.scheduler.after(0, this.life, () => this.take(bytes, gossips))
+    if (this.isListed) this.#world.scheduler.after(0, this.incarnation, () => this.take(bytes, gossips))
   }
 
   /** Takes a record from gossip, or from a client that may ask this validator to gossip it. */
@@ -356,11 +365,20 @@ export class Validator implements End {
     }
   }
 
-  /** No record waits for a predecessor once the final chain has reached its number. */
+  /** E10: a token block has one answer, however often it travels. After a lost store, the same answer comes again. */
+  #checkAnsweredOnce(records: readonly FinalRecord[]): void {
+    for (const { answer, stored, place } of records)
+      for (const [index, { record }] of withBatched([answer]).entries()) {
+        const at = `${stored.block.header.height} ${place} ${index}`
+        if (this.#answeredAt.getOrInsert(record, at) !== at) this.#world.failed(this, 'a record has two answers')
+      }
+  }
+
+  /** No record waits for a predecessor once the final chain has reached its number. One may wait for checks of its signatures. */
   #checkWaiting(): void {
     const { mempool, executor } = this.replica!
-    for (const { signed, isProposedOnly } of mempool.waiting())
-      if (!isProposedOnly && signed.record.number <= executor.final.sequenceOf(signed)!.head.number + 1)
+    for (const { signed, isProposedOnly, isWithheld } of mempool.waiting())
+      if (!isProposedOnly && !isWithheld && signed.record.number <= executor.final.sequenceOf(signed)!.head.number + 1)
         this.#world.failed(this, 'a record whose turn has come is no work')
   }
 

@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto'
 import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { root } from '../../../cli/built.js'
-import { unlessMissing, writeAtomic } from '../../../node/common/runtime/files.ts'
+import { unlessMissing, writeAtomic } from '../../../node/platform/runtime/files.ts'
 
 interface Saved {
   readonly sources: string

@@ -2,7 +2,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Browser } from '../../../cli/testing/browser.ts'
-import { formatKey } from '../../../node/common/storage/format.ts'
+import { formatKey } from '../../../node/platform/storage/format.ts'
 import { toLatin1 } from '../../../proto/bytes.ts'
 
 export class Reader {

@@ -7,29 +7,30 @@ import { createOutcomes } from '../../../consensus/invariants/outcomes.ts'
 import { createValidity } from '../../../consensus/invariants/validity.ts'
 import { createVotes } from '../../../consensus/invariants/votes.ts'
 import type { CoreEvent } from '../../../consensus/types.ts'
-import { KeyedMutex } from '../../../node/common/runtime/mutex.ts'
+import { KeyedMutex } from '../../../node/platform/runtime/mutex.ts'
 import type { InjectedMachineFor } from '../../../node/validator/replica/fault-injection.ts'
 import type { Peers } from '../../../node/validator/replica/replica.ts'
 import { leaderOf, quorumOf } from '../../../proto/chain.ts'
-import { defaultLimits, type Genesis, genesisHash } from '../../../proto/genesis.ts'
+import { type Genesis, genesisHash } from '../../../proto/genesis.ts'
 import type { EngineOptions } from '../../experiments/engine.ts'
 import type { InvariantId } from '../../experiments/file/invariants.ts'
 import type { Manifest } from '../../experiments/file/manifest.ts'
 import { misbehaviourOf } from '../../experiments/file/misbehaviour.ts'
+import { genesisSettingsOf } from '../../experiments/file/passed-on.ts'
 import { geographyOf } from '../../experiments/file/regions.ts'
 import { foundersOf } from '../../experiments/file/validators.ts'
 import type { Seen } from '../../experiments/history.ts'
+import { ActiveFaults } from '../../experiments/runner/faults/active.ts'
 import type { Processes } from '../../experiments/runner/faults/fault.ts'
-import { Holds } from '../../experiments/runner/faults/holds.ts'
 import type { Recorder } from '../../experiments/runner/recorder.ts'
-import { beginningLater, customAdversary } from '../../network/byzantine/custom.ts'
+import { beginningLater, customAdversary, customVariant } from '../../network/byzantine/custom.ts'
 import { injectedOf } from '../../network/byzantine/injected.ts'
 import type { ClockShift } from '../../network/clock/clock.ts'
-import { localTiming } from '../../network/create.ts'
+import { reachedFrom } from '../../network/fault-proxy/topology.ts'
 import type { Links } from '../../search/consensus/links.ts'
 import { genesisOf } from '../../search/consensus/network.ts'
 import { Validator, type World } from '../../search/consensus/validator.ts'
-import { holdsWithin } from '../../shared/waiting.ts'
+import { forAll, holdsWithin } from '../../shared/waiting.ts'
 import { currentScheduler, type Scheduler } from '../scheduler.ts'
 import { Lines } from './lines.ts'
 import { nameAt, networkOf } from './peers.ts'
@@ -48,9 +49,9 @@ export class Cluster implements Processes {
   faultsBeganAt = Infinity
   /** Called with the records of each block that an honest validator makes final. */
   onFinal: (records: readonly string[]) => void = () => {}
-  readonly holds = new Holds()
+  readonly faults = new ActiveFaults()
   /** Processes between `pause` and `resume`. */
-  readonly keptPaused = new Set<string>()
+  readonly #keptPaused = new Set<string>()
   readonly #manifest: Manifest
   readonly #recorder: Recorder
   readonly #scheduler: Scheduler = currentScheduler()!
@@ -62,11 +63,12 @@ export class Cluster implements Processes {
 
   constructor(manifest: Manifest, options: EngineOptions, recorder: Recorder) {
     const { validators: count, timeout: timeoutMs } = manifest.network
-    const { idleMs, driftMs } = localTiming(count)
+    const { timing, limits } = genesisSettingsOf(manifest.network.genesis)
+    const { idleMs, driftMs } = timing
     this.#manifest = manifest
     this.#recorder = recorder
     this.validators = foundersOf(manifest)
-    const { proposalRecords, clientRecords } = defaultLimits
+    const { proposalRecords, clientRecords } = limits
     this.genesis = genesisOf(
       count,
       { timeoutMs, idleMs, driftMs },
@@ -92,21 +94,27 @@ export class Cluster implements Processes {
       failed: (node, error) => this.#failed(node, error),
     }
     this.nodes = this.validators.map(
-      (name, index) => new Validator(world, index, { index, injected: this.#adversaryOf(name, options) }),
+      (name, index) =>
+        new Validator(world, index, {
+          index,
+          injected: this.#injectedAt(name, options),
+          isAdversary: !this.isHonest(name),
+        }),
     )
     this.lines = new Lines(this.#scheduler, this.nodes, this.validators, geographyOf(manifest))
     network = networkOf(world)
   }
 
-  #adversaryOf(name: string, { seed, adversaryCode = {} }: EngineOptions): InjectedMachineFor | undefined {
-    const { byzantine } = this.#manifest.network
-    if (!byzantine[name]) return undefined
+  #injectedAt(name: string, { seed, ownCode = {} }: EngineOptions): InjectedMachineFor | undefined {
+    const { byzantine, variant: own } = this.#manifest.network
+    const variant = own && customVariant(ownCode[own.file]!, own)
+    if (!byzantine[name]) return variant && injectedOf(undefined, seed, new Set(), variant)
     const { name: shipped, file, from, options } = misbehaviourOf(byzantine[name])
-    const wrap = shipped ? adversaries[shipped] : customAdversary(adversaryCode[file!]!, options)
+    const wrap = shipped ? adversaries[shipped] : customAdversary(ownCode[file!]!, options)
     const hasBegun = (): boolean => performance.now() >= this.faultsBeganAt + from!
     const others = Object.keys(byzantine).filter(other => other !== name)
     const accomplices = new Set(others.map(other => this.validators.indexOf(other)))
-    return injectedOf(from === undefined ? wrap : beginningLater(wrap, hasBegun), seed, accomplices)
+    return injectedOf(from === undefined ? wrap : beginningLater(wrap, hasBegun), seed, accomplices, variant)
   }
 
   node(name: string): Validator {
@@ -128,42 +136,58 @@ export class Cluster implements Processes {
     return [...new Set(targets.flatMap(namesOf))]
   }
 
-  #life(node: string, state: Extract<Seen, { type: 'life' }>['state']): void {
+  #recordState(node: string, state: Extract<Seen, { type: 'life' }>['state']): void {
     this.#recorder.see({ type: 'life', node, state, code: undefined })
   }
 
   async start(name: string): Promise<undefined> {
-    await this.holds.whenFree(name, () => this.#turns.run(name, () => this.#start(name)))
+    await this.faults.whenFree(name, () => this.#turns.run(name, () => this.#start(name)))
   }
 
   async #start(name: string): Promise<void> {
     const node = this.node(name)
-    if (node.life) return
-    this.#life(name, 'starts')
+    if (node.incarnation) return
+    this.#recordState(name, 'starts')
     node.start()
-    await holdsWithin(turnLimitMs, 10, () => node.replica !== undefined || !node.life)
+    await holdsWithin(turnLimitMs, 10, () => node.replica !== undefined || !node.incarnation)
   }
 
-  kill(name: string, losesPower = false): Promise<void> {
-    return this.#turns.run(name, async () => this.#end(name, losesPower))
+  isRunning = (name: string): boolean => this.node(name).incarnation?.isAlive === true
+
+  whenIdle = (names: readonly string[]): Promise<void> => forAll(names, name => this.#turns.run(name, async () => {}))
+
+  /** A validator's party is named after the folder of its store. */
+  writtenStoreOf = (name: string): string => this.node(name).party.name
+
+  kill(name: string, meanwhile?: () => Promise<void>): Promise<void> {
+    return this.#turns.run(name, async () => {
+      this.#end(name)
+      await meanwhile?.()
+    })
   }
 
-  #end(name: string, losesPower: boolean): void {
-    this.keptPaused.delete(name)
-    this.node(name).crash(losesPower)
+  #end(name: string): void {
+    this.#keptPaused.delete(name)
+    this.node(name).crash(false)
+  }
+
+  async freeze(name: string, meanwhile: () => Promise<void>): Promise<void> {
+    this.node(name).incarnation?.suspend()
+    await meanwhile()
+    if (!this.#keptPaused.has(name)) this.node(name).incarnation?.resume()
   }
 
   /** Lets a validator finish its writes, and ends it. */
   async #stop(name: string): Promise<void> {
-    const { life, replica } = this.node(name)
+    const { incarnation, replica } = this.node(name)
     let hasStopped = !replica
     const stopped = (): void => {
       hasStopped = true
     }
-    life?.resume()
-    if (replica) this.#scheduler.after(0, life, () => void replica.stop().then(stopped))
-    await holdsWithin(turnLimitMs, 10, () => hasStopped || !life?.isAlive)
-    this.#end(name, false)
+    incarnation?.resume()
+    if (replica) this.#scheduler.after(0, incarnation, () => void replica.stop().then(stopped))
+    await holdsWithin(turnLimitMs, 10, () => hasStopped || !incarnation?.isAlive)
+    this.#end(name)
   }
 
   async restart(name: string): Promise<undefined> {
@@ -172,18 +196,18 @@ export class Cluster implements Processes {
 
   pause(name: string): Promise<void> {
     return this.#turns.run(name, async () => {
-      const { life } = this.node(name)
-      if (!life || this.keptPaused.has(name)) return
-      this.keptPaused.add(name)
-      life.suspend()
-      this.#life(name, 'paused')
+      const { incarnation } = this.node(name)
+      if (!incarnation || this.#keptPaused.has(name)) return
+      this.#keptPaused.add(name)
+      incarnation.suspend()
+      this.#recordState(name, 'paused')
     })
   }
 
   async resume(name: string): Promise<void> {
-    if (!this.keptPaused.delete(name)) return
-    this.node(name).life?.resume()
-    this.#life(name, 'resumed')
+    if (!this.#keptPaused.delete(name)) return
+    this.node(name).incarnation?.resume()
+    this.#recordState(name, 'resumed')
   }
 
   setClock(name: string, { offsetMs = 0, driftRate = 0 }: ClockShift): void {
@@ -198,8 +222,8 @@ export class Cluster implements Processes {
   /** Returns the word that `/status` would have, as far as faults and reports need it. */
   stateOf(name: string): string {
     const node = this.node(name)
-    const linked = this.nodes.filter(peer => this.lines.links.isUp(node, peer)).length
-    if (node.signing === 'may') return linked + 1 >= quorumOf(this.nodes.length) ? 'voting' : 'stalled'
+    const reached = reachedFrom(node, this.nodes, (one, other) => this.lines.links.isUp(one, other))
+    if (node.signing === 'may') return reached.length >= quorumOf(this.nodes.length) ? 'voting' : 'stalled'
     return { stopped: 'halted', down: 'dead', suspended: 'suspended' }[node.signing] ?? 'following'
   }
 
@@ -216,8 +240,8 @@ export class Cluster implements Processes {
   #observe(validator: Validator, observed: Observed): void {
     const node = nameAt(validator.position)
     if (this.isHonest(node)) this.#check(validator.position, observed)
-    if (observed.type === 'restarts') this.#life(node, 'ready')
-    else if (observed.type === 'crashes') this.#life(node, 'ends')
+    if (observed.type === 'restarts') this.#recordState(node, 'ready')
+    else if (observed.type === 'crashes') this.#recordState(node, 'ends')
     else if (observed.type === 'reports') this.#reported(node, observed.event)
     else if (observed.type === 'finalizes') {
       const { digest, header, records } = observed.final.block
@@ -247,8 +271,8 @@ export class Cluster implements Processes {
   }
 
   #reported(node: string, event: CoreEvent): void {
-    if (event.type === 'maySign') this.#life(node, 'votes')
-    else if (event.type === 'suspended') this.#life(node, 'suspended')
+    if (event.type === 'maySign') this.#recordState(node, 'votes')
+    else if (event.type === 'suspended') this.#recordState(node, 'suspended')
     else if (event.type === 'timeoutChanged') this.#recorder.see({ type: 'timeout', node, timeoutMs: event.timeoutMs })
     else if (!this.isHonest(node)) return
     else if (event.type === 'skipped') {
@@ -265,6 +289,9 @@ export class Cluster implements Processes {
     const node = nameAt(position)
     const entry = this.#manifest.network.byzantine[node]
     if (entry && isAdversaryName(misbehaviourOf(entry).name ?? '')) return
-    this.#once(`${node} failed`, { type: 'bug', node, text: error instanceof Error ? error.message : String(error) })
+    // In a power loss, a write may fail just before the process is killed. A real process exits then.
+    if (this.faults.stateOf(node).isDiskFailing) this.#end(node)
+    else
+      this.#once(`${node} failed`, { type: 'bug', node, text: error instanceof Error ? error.message : String(error) })
   }
 }

@@ -8,7 +8,7 @@ import { buildReport } from '../../experiments/report/build.ts'
 import { reportPage } from '../../experiments/report/page.ts'
 import { warningsOf } from '../../experiments/report/text.ts'
 import { simulatedEngine } from '../../experiments/simulated-engine.ts'
-import { shippedRegions, shippedRoundTripMs } from '../../network/relay/round-trips.ts'
+import { shippedRegions, shippedRoundTripMs } from '../../network/fault-proxy/round-trips.ts'
 import { closedForm } from '../../testing/closed-form.ts'
 
 async function run(network: object, lasts: string, { faults = [] as object[], rate = 5, seed = 1 } = {}) {
@@ -98,6 +98,7 @@ describe('faults', { timeout: 240_000 }, () => {
     partition: [{ groups: halves }, 1_800],
     isolate: [{ nodes: two }, 1_800],
     bridge: [{ via: 'v1', sides: [['v2'], ['v3', 'v4']] }, 60],
+    topology: [{ graph: halves }, 1_800],
     followLeader: [{}, 900],
     kill: [{ nodes: two }, 1_800],
     killAtBoundary: [{ nodes: two }, 500],
@@ -119,6 +120,11 @@ describe('faults', { timeout: 240_000 }, () => {
     },
   )
 
+  test('slowCpu with a share of 0 is the harshest, and not none', async () => {
+    const { report } = await run({}, '2s', { faults: [{ for: '1s', slowCpu: { nodes: two, share: 0 } }] })
+    expect(report.verdictLatency!.max).toBeGreaterThan(50)
+  })
+
   test('clockDrift dates blocks ahead', async () => {
     const { seen } = await run({}, '2s', { faults: [{ clockDrift: { nodes: 'v1', rate: 0.5 } }] })
     const aheadMs = [...eventsOf(seen, 'final')].map(({ at, time }) => time - seen.zeroTime! - at)
@@ -136,6 +142,11 @@ describe('faults', { timeout: 240_000 }, () => {
   test('a report warns of a long stall, although the run passes', async () => {
     const { report } = await run({}, '7s', { faults: [{ at: '1s', for: '5s', partition: { groups: halves } }] })
     expect(warningsOf(report)).toEqual([expect.stringMatching(/^Nothing became final for [56]\.\d+ s/)])
+  })
+
+  test('a report warns of a stall that fills almost all of a short fault phase', async () => {
+    const { report } = await run({}, '3s', { faults: [{ at: '500ms', kill: { nodes: two } }] })
+    expect(warningsOf(report)).toEqual([expect.stringMatching(/^Nothing became final for [23]\.\d+ s/)])
   })
 
   test('more liars than are tolerated split the chain, and the report draws it', async () => {

@@ -1,9 +1,9 @@
-// The lines between validators when consensus runs alone. They treat whole messages as the relay treats bytes
-// (testnet/network/relay/flow.ts), and take the same rules from the faults of links.
-import { networkLimits } from '../../../node/common/p2p/limits.ts'
-import { bytesPerSecondOf, type Geography, travelMs } from '../../network/relay/geography.ts'
-import { lossDelayMs } from '../../network/relay/loss.ts'
-import type { Direction, LinkRule, LinkRules } from '../../network/relay/rules.ts'
+// The lines between validators when consensus runs alone. They treat whole messages as the fault proxy treats bytes
+// (testnet/network/fault-proxy/flow.ts), and take the same rules from the faults of links.
+import { networkLimits } from '../../../node/platform/p2p/limits.ts'
+import { bytesPerSecondOf, type Geography, travelMs } from '../../network/fault-proxy/geography.ts'
+import { lossDelayMs } from '../../network/fault-proxy/loss.ts'
+import type { Direction, LinkRule, LinkRules } from '../../network/fault-proxy/rules.ts'
 import { type Carrier, type End, Links } from '../../search/consensus/links.ts'
 import { chargePacket } from '../costs.ts'
 import type { ScheduledEvent, Scheduler } from '../scheduler.ts'
@@ -76,12 +76,12 @@ export class Lines implements Carrier {
     if (jitterMs > 0) at += (2 * uniform() - 1) * jitterMs
     if (lossRate > 0) at += lossDelayMs(bytes, lossRate, 2 * oneWayMs, uniform)
     line.lastAt = Math.max(at, line.lastAt, now)
-    const { life } = to
+    const { incarnation } = to
     const arrive = (): void => {
       chargePacket(bytes)
       deliver()
     }
-    this.#scheduler.at(line.lastAt, life, () => {
+    this.#scheduler.at(line.lastAt, incarnation, () => {
       if (isBlocked(line) || line.waiting.length > 0) line.waiting.push(arrive)
       else arrive()
     })
@@ -138,7 +138,7 @@ export class Lines implements Carrier {
       this.links.break(from, to)
     }
     if (line.waiting.length === 0) return
-    this.#scheduler.after(0, to.life, () => {
+    this.#scheduler.after(0, to.incarnation, () => {
       if (!isBlocked(line)) for (const arrive of line.waiting.splice(0)) arrive()
     })
   }

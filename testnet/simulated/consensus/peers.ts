@@ -2,8 +2,8 @@
 // real transport would, to count its bytes. There is one epoch, so a peer's number is its position.
 import type { Message } from '../../../consensus/types.ts'
 import { type MessageKind, Traffic } from '../../../node/validator/monitoring/traffic.ts'
+import { messageFrame } from '../../../node/validator/network/transport.ts'
 import type { Peers } from '../../../node/validator/replica/replica.ts'
-import { messageFrame } from '../../../node/validator/transport.ts'
 import {
   decodeFetchResponse,
   encodeConsensusFrame,
@@ -32,8 +32,8 @@ export function networkOf({ validators, links, scheduler }: World): (own: Valida
       const reached: number[] = []
       for (const peer of to === undefined ? validators : validators.slice(to, to + 1)) {
         if (!links.isUp(own, peer)) continue
-        own.life?.step()
-        if (!own.life?.isAlive) break
+        own.incarnation?.step()
+        if (!own.incarnation?.isAlive) break
         links.send(own, peer, () => peer.replica && run(peer), bytes)
         reached.push(peer.position)
       }
@@ -49,6 +49,7 @@ export function networkOf({ validators, links, scheduler }: World): (own: Valida
     return {
       send: sendMessage,
       broadcast: message => sendMessage(undefined, message),
+      notify: (bytes, to) => send(to, 'notice', bytes.length, peer => peer.replica!.notified(own.position, bytes)),
       publish: (_topic, bytes) => send(undefined, 'gossip', bytes.length, peer => peer.take(bytes, false)),
       announce(digests, to) {
         const { length } = encodeConsensusFrame({ type: 'announcement', digests })

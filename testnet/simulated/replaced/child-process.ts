@@ -4,7 +4,7 @@ import * as path from 'node:path'
 import { main } from '../../../cli/main.ts'
 import { worldFiles } from '../files.ts'
 import { processTable, type SimulatedProcess } from '../machine.ts'
-import { currentLife, type Life } from '../scheduler.ts'
+import { currentIncarnation, epochMs, type Incarnation } from '../scheduler.ts'
 import { openFile } from './fs.ts'
 import { process } from './process.ts'
 
@@ -34,7 +34,7 @@ class Child extends EventEmitter {
   constructor(given: readonly string[], { cwd = process.cwd(), stdio = [], signal }: SpawnOptions) {
     super()
     const clockFile = clockFileOf(given, cwd)
-    const parent = currentLife()
+    const parent = currentIncarnation()
     // Resolve the descriptors now, because the parent may close them right after the spawn.
     const files = stdio.slice(1).map(target => (typeof target === 'number' ? openFile(target) : undefined))
     this.#process = processTable().start({
@@ -48,7 +48,7 @@ class Child extends EventEmitter {
         processTable().onLog?.(this.#process.options.party, text)
       },
     })
-    if (clockFile) followClock(this.#process.life, clockFile)
+    if (clockFile) followClock(this.#process.incarnation, clockFile)
     this.#process.onEnd(end => {
       parent?.party.scheduler.after(0, parent, () => {
         this.emit('exit', ...end)
@@ -67,14 +67,18 @@ class Child extends EventEmitter {
 
   #run(): void {
     const started = this.#process
-    const { life, events, options } = started
-    const end = (): void => life.whenIdle(() => started.end(started.exitCode ?? 0))
-    life.onError = error => {
+    const { incarnation, events, options } = started
+    const end = (): void => incarnation.whenIdle(() => started.end(started.exitCode ?? 0))
+    incarnation.onError = error => {
       if (events.emit('uncaughtException', error)) return
       options.write('stderr', `${error instanceof Error ? error.stack : error}\n`)
       started.end(1)
     }
-    life.party.scheduler.after(startMs, life, () => void main(process.argv).then(end, life.onError))
+    incarnation.party.scheduler.after(
+      startMs,
+      incarnation,
+      () => void main(process.argv).then(end, incarnation.onError),
+    )
   }
 
   unref(): void {}
@@ -90,17 +94,19 @@ function clockFileOf(given: readonly string[], cwd: string): string | undefined 
 interface ClockFile {
   readonly offsetMs?: number
   readonly driftRate?: number
+  readonly since?: number
 }
 
-function followClock(life: Life, file: string): void {
+function followClock(incarnation: Incarnation, file: string): void {
   const files = worldFiles()
   const read = (): void => {
     const told = files.file(file, 'open').bytes.toString()
-    const { offsetMs = 0, driftRate = 0 } = JSON.parse(told || '{}') as ClockFile
-    life.party.setClock(offsetMs, driftRate)
+    const { offsetMs = 0, driftRate = 0, since = 0 } = JSON.parse(told || '{}') as ClockFile
+    // A clock has also drifted while no process ran.
+    incarnation.party.setClock(offsetMs + driftRate * (epochMs + incarnation.party.scheduler.now - since), driftRate)
   }
   read()
-  life.onEnd(files.watch(path.dirname(file), name => name === path.basename(file) && read()))
+  incarnation.onEnd(files.watch(path.dirname(file), name => name === path.basename(file) && read()))
 }
 
 export const spawn = (_file: string, given: readonly string[], options: SpawnOptions = {}): Child =>

@@ -1,5 +1,5 @@
 // testnet/experiments/runner/disks.ts of the simulated build: every store is on a disk that can lose its power, run full, stall or fail.
-import type { Field } from '../../experiments/runner/field.ts'
+import type { Supervisor } from '../../experiments/runner/supervisor.ts'
 import { pause } from '../../shared/waiting.ts'
 import { currentScheduler } from '../scheduler.ts'
 import { type DiskFault, type StoredDatabase, storeIn } from '../stores.ts'
@@ -7,10 +7,10 @@ import { type DiskFault, type StoredDatabase, storeIn } from '../stores.ts'
 export const disksMissing = (): string | undefined => undefined
 
 export class Disks {
-  readonly #field: Field
+  readonly #supervisor: Pick<Supervisor, 'writtenStoreOf'>
 
-  constructor(_folder: string, field: Field) {
-    this.#field = field
+  constructor(_folder: string, supervisor: Pick<Supervisor, 'writtenStoreOf'>) {
+    this.#supervisor = supervisor
   }
 
   has(): boolean {
@@ -22,7 +22,7 @@ export class Disks {
   async removeAll(): Promise<void> {}
 
   #store(name: string): StoredDatabase | undefined {
-    return storeIn(this.#field.writtenStoreOf(name))
+    return storeIn(this.#supervisor.writtenStoreOf(name))
   }
 
   #give(name: string, fault: DiskFault | undefined): void {
@@ -46,10 +46,10 @@ export class Disks {
   }
 
   fill(name: string): void {
-    this.#give(name, 'disk_full')
+    if (!this.#store(name)?.fault) this.#give(name, 'disk_full')
   }
 
   makeRoom(name: string): void {
-    this.#give(name, undefined)
+    if (this.#store(name)?.fault === 'disk_full') this.#give(name, undefined)
   }
 }

@@ -1,12 +1,12 @@
 // The simulated build's replacements for Node's clock and timers, in our code and in libraries. They use the clock of
 // the party whose event is running. Outside a simulation, such as while modules load, they use the real ones.
-import { currentLife, currentScheduler, epochMs, type ScheduledEvent, type Scheduler } from '../scheduler.ts'
+import { currentIncarnation, currentScheduler, epochMs, type ScheduledEvent, type Scheduler } from '../scheduler.ts'
 
 const RealDate = globalThis.Date
 
 const now = (): number => {
   const scheduler = currentScheduler()
-  return scheduler ? Math.floor(currentLife()?.party.wallMs ?? epochMs + scheduler.now) : RealDate.now()
+  return scheduler ? Math.floor(currentIncarnation()?.party.wallMs ?? epochMs + scheduler.now) : RealDate.now()
 }
 
 /** `Date` by the party's clock. What it creates are real dates. */
@@ -28,7 +28,7 @@ export const performance = {
 /** A timer in virtual time, for as long as its process lives. */
 class Timer {
   readonly #scheduler: Scheduler
-  readonly #life = currentLife()
+  readonly #incarnation = currentIncarnation()
   readonly #ms: number
   readonly #run: () => void
   readonly #repeats: boolean
@@ -45,7 +45,7 @@ class Timer {
 
   refresh(): this {
     this.close()
-    this.#event = this.#scheduler.after(this.#ms, this.#life, () => {
+    this.#event = this.#scheduler.after(this.#ms, this.#incarnation, () => {
       this.#event = undefined
       if (this.#repeats) this.refresh()
       else this.#keep()
@@ -62,7 +62,7 @@ class Timer {
 
   #keep(hasRef = this.#hasRef): this {
     this.#hasRef = hasRef
-    this.#life?.keepRunning(this, hasRef && this.#event !== undefined)
+    this.#incarnation?.keepRunning(this, hasRef && this.#event !== undefined)
     return this
   }
 

@@ -1,7 +1,7 @@
 // node:http of the simulated build: Node's own client and server, over the simulated TCP.
 import * as real from 'node:http'
 import type { Duplex } from 'node:stream'
-import { currentLife, currentScheduler, type Life } from '../scheduler.ts'
+import { currentIncarnation, currentScheduler, type Incarnation } from '../scheduler.ts'
 import { currentUser } from './links/placement.ts'
 import * as net from './net.ts'
 
@@ -42,7 +42,7 @@ export function freeHttp(): void {
  */
 export class Agent extends real.Agent {
   readonly #settings: real.AgentOptions
-  readonly #ofLife = new WeakMap<Life, Map<string | undefined, SimulatedAgent>>()
+  readonly #ofIncarnation = new WeakMap<Incarnation, Map<string | undefined, SimulatedAgent>>()
 
   constructor(settings: real.AgentOptions = {}) {
     super(settings)
@@ -50,11 +50,12 @@ export class Agent extends real.Agent {
   }
 
   addRequest(...parts: unknown[]): void {
-    const life = currentLife()
+    const incarnation = currentIncarnation()
     const user = currentUser()
-    const agents = (life && this.#ofLife.get(life)) ?? new Map<string | undefined, SimulatedAgent>()
+    const agents =
+      (incarnation && this.#ofIncarnation.get(incarnation)) ?? new Map<string | undefined, SimulatedAgent>()
     const agent = agents.get(user) ?? Object.assign(new SimulatedAgent(this.#settings), { user })
-    if (life) this.#ofLife.set(life, agents.set(user, agent))
+    if (incarnation) this.#ofIncarnation.set(incarnation, agents.set(user, agent))
     agent.addRequest(...parts)
   }
 }
@@ -108,7 +109,7 @@ export function createServer(options: real.ServerOptions, listener?: real.Reques
     if (closers.delete(end)) close(() => {})
   }
   closers.add(end)
-  currentLife()?.onEnd(end)
+  currentIncarnation()?.onEnd(end)
   return Object.defineProperties(server, {
     listening: { get: () => accepting.listening },
     address: { value: () => accepting.address() },

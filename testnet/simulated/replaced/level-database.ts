@@ -1,13 +1,13 @@
-// node/common/storage/level-database.ts of the simulated build. A store lives in memory, attached to a file in its
+// node/platform/storage/level-database.ts of the simulated build. A store lives in memory, attached to a file in its
 // folder. Scans and writes take virtual time, and a crash during a batch keeps either all of it or none.
 
-import { type Database, verifyValues, type WriteOp } from '../../../node/common/storage/database.ts'
-import { storeLocked } from '../../../node/common/storage/errors.ts'
-import type { LevelDatabase, OpenOptions } from '../../../node/common/storage/level-database.ts'
+import { type Database, verifyValues, type WriteOp } from '../../../node/platform/storage/database.ts'
+import { storeLocked } from '../../../node/platform/storage/errors.ts'
+import type { LevelDatabase, OpenOptions } from '../../../node/platform/storage/level-database.ts'
 import { bytesEqual } from '../../../proto/bytes.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { worldFiles } from '../files.ts'
-import { currentLife, currentScheduler } from '../scheduler.ts'
+import { currentIncarnation, currentScheduler } from '../scheduler.ts'
 import { StoredDatabase, storeFile, storeIn } from '../stores.ts'
 import { resolve } from './path.ts'
 
@@ -23,7 +23,7 @@ class OpenDatabase implements LevelDatabase {
   readonly location: string
   readonly opened = { files: 1, tableBytesVerified: 0, tableBytesSkipped: 0, tornLog: false }
   readonly #stored: StoredDatabase
-  readonly #life = currentLife()
+  readonly #incarnation = currentIncarnation()
   readonly #waiting: (Write & { done(): void; fail(error: MupibError): void })[] = []
   /** The batch that is begun and not on the disk. */
   #underWay: Write | undefined
@@ -35,8 +35,8 @@ class OpenDatabase implements LevelDatabase {
   constructor(location: string, stored: StoredDatabase) {
     this.location = location
     this.#stored = stored
-    stored.owner = this.#life
-    this.#life?.onEnd(() => this.#breakOff())
+    stored.owner = this.#incarnation
+    this.#incarnation?.onEnd(() => this.#breakOff())
   }
 
   get batchNumber(): number {
@@ -70,15 +70,15 @@ class OpenDatabase implements LevelDatabase {
     this.#assertOpen()
     const scheduler = currentScheduler()!
     return new Promise(done =>
-      scheduler.after(scheduler.readMsMax * (scheduler.random.uint32() / 2 ** 32) ** 4, this.#life, done),
+      scheduler.after(scheduler.readMsMax * (scheduler.random.uint32() / 2 ** 32) ** 4, this.#incarnation, done),
     )
   }
 
   write(ops: readonly WriteOp[], { sync }: { readonly sync: boolean }): Promise<void> {
     return new Promise((done, fail) => {
       this.#assertOpen()
-      this.#life?.step()
-      if (this.#life) this.#life.writing += 1
+      this.#incarnation?.step()
+      if (this.#incarnation) this.#incarnation.writing += 1
       this.#waiting.push({ ops, sync, done, fail })
       if (!this.#underWay) this.#writeWaiting()
     })
@@ -94,10 +94,10 @@ class OpenDatabase implements LevelDatabase {
     const batch = { ops: joined.flatMap(({ ops }) => ops), sync: joined.some(({ sync }) => sync) }
     const endsAt = Math.max(scheduler.now, this.#stored.stalledUntil) + (batch.sync ? scheduler.syncMs : unsyncedMs)
     this.#underWay = batch
-    scheduler.after(endsAt - scheduler.now, this.#life, () => {
+    scheduler.after(endsAt - scheduler.now, this.#incarnation, () => {
       this.#underWay = undefined
       this.#apply(batch)
-      if (this.#life) this.#life.writing -= joined.length
+      if (this.#incarnation) this.#incarnation.writing -= joined.length
       for (const { done, fail } of joined) {
         if (this.#failure) fail(this.#failure)
         else done()
@@ -117,7 +117,7 @@ class OpenDatabase implements LevelDatabase {
   /** The process ended: the batch that it had begun may have reached the disk. */
   #breakOff(): void {
     if (currentScheduler()!.random.below(2) === 1 && this.#underWay) this.#apply(this.#underWay)
-    if (this.#stored.owner === this.#life) this.#release()
+    if (this.#stored.owner === this.#incarnation) this.#release()
   }
 
   #release(): void {

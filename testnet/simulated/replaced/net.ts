@@ -7,7 +7,7 @@ import { addAbortSignal, Duplex } from 'node:stream'
 import type { PacketFault } from '../../experiments/runner/faults/machine.ts'
 import { chargePacket } from '../costs.ts'
 import { systemError } from '../files.ts'
-import { currentLife, currentScheduler, type Life, perWorld, type ScheduledEvent } from '../scheduler.ts'
+import { currentIncarnation, currentScheduler, type Incarnation, perWorld, type ScheduledEvent } from '../scheduler.ts'
 import { travelBetween } from './links/placement.ts'
 
 export * from 'node:net'
@@ -39,7 +39,8 @@ class Ports {
 
 const ports = perWorld(() => new Ports())
 
-const packetFaults = perWorld(() => new Map<PacketFault, readonly string[]>())
+/** The active faults of packets, each with its parties. Every packet's fate is drawn from them. */
+export const packetFaults = perWorld(() => new Map<PacketFault, readonly string[]>())
 
 /** Gives a fault to all packets to or from these parties. Returns what ends it. */
 export function disturbPackets(parties: readonly string[], fault: PacketFault): () => void {
@@ -47,13 +48,13 @@ export function disturbPackets(parties: readonly string[], fault: PacketFault): 
   return () => packetFaults().delete(fault)
 }
 
-const isAmong = (parties: readonly string[], life: Life | undefined): boolean =>
-  life !== undefined && parties.includes(life.party.name)
+const isAmong = (parties: readonly string[], incarnation: Incarnation | undefined): boolean =>
+  incarnation !== undefined && parties.includes(incarnation.party.name)
 
 /**
  * Draws the delay that faults add to a packet between two processes, in milliseconds. Undefined if the packet is lost.
  */
-function drawLateMs(ends: readonly (Life | undefined)[]): number | undefined {
+function drawLateMs(ends: readonly (Incarnation | undefined)[]): number | undefined {
   const { random } = currentScheduler()!
   let ms = 0
   for (const [{ lostShare, lateMs, peers }, parties] of packetFaults()) {
@@ -89,7 +90,7 @@ export class Socket extends Duplex {
   timeout = 0
   /** The user for whom the runner has opened it, if that user has a region of its own. */
   user: string | undefined
-  readonly #life: Life | undefined
+  readonly #incarnation: Incarnation | undefined
   #peer: Socket | undefined
   /** When the last packet reaches the peer: later ones do not overtake it. */
   #lastArrival = 0
@@ -105,11 +106,11 @@ export class Socket extends Duplex {
   #usedAt = 0
   #idleTimer: ScheduledEvent | undefined
 
-  constructor(options: { allowHalfOpen?: boolean | undefined } = {}, life = currentLife()) {
+  constructor(options: { allowHalfOpen?: boolean | undefined } = {}, incarnation = currentIncarnation()) {
     super({ allowHalfOpen: options.allowHalfOpen ?? false })
-    this.#life = life
+    this.#incarnation = incarnation
     this.ref()
-    life?.onEnd(() => {
+    incarnation?.onEnd(() => {
       // as on Linux: unless something is unread, the peer cannot tell a crash from an orderly end
       if (!this.#isGone) this.#transmit(this.#heldBytes > 0 ? 'reset' : 'end')
       this.#isGone = true
@@ -133,7 +134,7 @@ export class Socket extends Duplex {
     // The handshake takes a round trip, once a listener has accepted the connection.
     const handshakeMs = (): number => (this.#peer ? this.#travelTo(this.#peer) + this.#peer.#travelTo(this) : 0)
     const answer = (run: () => void): void =>
-      void scheduler.after(packetMs() + handshakeMs(), this.#life, () => !this.destroyed && run())
+      void scheduler.after(packetMs() + handshakeMs(), this.#incarnation, () => !this.destroyed && run())
     scheduler.after(packetMs(), undefined, () => {
       const listener = ports().listeners.get(port)
       if (!listener) {
@@ -156,27 +157,30 @@ export class Socket extends Duplex {
    */
   #send(packet: Packet): void {
     if (!currentScheduler() || !this.#peer) return
-    if (packet !== 'reset') this.#life?.step()
-    if (this.#life?.isAlive === false) return
+    if (packet !== 'reset') this.#incarnation?.step()
+    if (this.#incarnation?.isAlive === false) return
     this.#transmit(packet)
     if (typeof packet !== 'string' && this.#peer.#isGone) this.#peer.#transmit('reset')
-    if (packet !== 'reset') this.#life?.sent()
+    if (packet !== 'reset') this.#incarnation?.sent()
   }
 
   #travelTo(peer: Socket): number {
-    return travelBetween({ life: this.#life, user: this.user }, { life: peer.#life, user: peer.user })
+    return travelBetween(
+      { incarnation: this.#incarnation, user: this.user },
+      { incarnation: peer.#incarnation, user: peer.user },
+    )
   }
 
   #transmit(packet: Packet): void {
     const scheduler = currentScheduler()
     const peer = this.#peer
     if (!scheduler || !peer) return
-    const lateMs = drawLateMs([this.#life, peer.#life])
+    const lateMs = drawLateMs([this.#incarnation, peer.#incarnation])
     const arriving = lateMs === undefined ? 'reset' : packet
-    if (lateMs === undefined) scheduler.after(packetMs(), this.#life, () => this.#arrive('reset'))
+    if (lateMs === undefined) scheduler.after(packetMs(), this.#incarnation, () => this.#arrive('reset'))
     this.#lastArrival = Math.max(scheduler.now + packetMs() + (lateMs ?? 0) + this.#travelTo(peer), this.#lastArrival)
     if (typeof arriving !== 'string') peer.#heldBytes += arriving.length
-    scheduler.after(this.#lastArrival - scheduler.now, peer.#life, () => peer.#arrive(arriving))
+    scheduler.after(this.#lastArrival - scheduler.now, peer.#incarnation, () => peer.#arrive(arriving))
   }
 
   #arrive(packet: Packet): void {
@@ -193,7 +197,9 @@ export class Socket extends Duplex {
   /** The runner plays all buyers, but each has a machine of its own. So its calls of tills take none of its time. */
   #charge(bytes: number): void {
     const isBuyer =
-      this.#life?.party.name === 'runner' && this.#peer && this.#peer.#life?.party.name.startsWith('vendors/')
+      this.#incarnation?.party.name === 'runner' &&
+      this.#peer &&
+      this.#peer.#incarnation?.party.name.startsWith('vendors/')
     if (!isBuyer) chargePacket(bytes)
   }
 
@@ -213,7 +219,7 @@ export class Socket extends Duplex {
     if (!peer || this.#heldBytes > heldBytesMax / 2) return
     const onRoom = peer.#onRoom
     peer.#onRoom = undefined
-    if (onRoom) currentScheduler()!.after(packetMs(), peer.#life, onRoom)
+    if (onRoom) currentScheduler()!.after(packetMs(), peer.#incarnation, onRoom)
   }
 
   override _write(chunk: Buffer, _encoding: string, done: (error?: Error) => void): void {
@@ -236,6 +242,11 @@ export class Socket extends Duplex {
     else done()
   }
 
+  /** A real socket sends corked chunks with one system call, so they cost one packet here too. */
+  override _writev(chunks: readonly { readonly chunk: Buffer }[], done: (error?: Error) => void): void {
+    this._write(Buffer.concat(chunks.map(({ chunk }) => chunk)), 'buffer', done)
+  }
+
   override _final(done: (error?: Error) => void): void {
     if (this.connecting) {
       this.once('connect', () => this._final(done))
@@ -252,7 +263,7 @@ export class Socket extends Duplex {
     // After an orderly close, the peer sees only the end of the stream, and no reset.
     const isOver = this.writableFinished && !this.#isReset && this.#held.length === 0
     if (!isOver) this.#send(this.#isReset || this.#held.length > 0 || error ? 'reset' : 'end')
-    this.#isGone ||= this.#life?.isAlive !== false
+    this.#isGone ||= this.#incarnation?.isAlive !== false
     done(error)
   }
 
@@ -278,7 +289,7 @@ export class Socket extends Duplex {
   }
 
   #watchIdle(ms: number): void {
-    this.#idleTimer = currentScheduler()?.after(ms, this.#life, () => {
+    this.#idleTimer = currentScheduler()?.after(ms, this.#incarnation, () => {
       const left = this.#usedAt + this.timeout - currentScheduler()!.now
       if (left > 0) this.#watchIdle(left)
       else this.emit('timeout')
@@ -294,12 +305,12 @@ export class Socket extends Duplex {
   }
 
   ref(): this {
-    this.#life?.keepRunning(this, !this.destroyed)
+    this.#incarnation?.keepRunning(this, !this.destroyed)
     return this
   }
 
   unref(): this {
-    this.#life?.keepRunning(this, false)
+    this.#incarnation?.keepRunning(this, false)
     return this
   }
 
@@ -317,7 +328,7 @@ export class Server extends EventEmitter {
   maxConnections = Number.POSITIVE_INFINITY
   readonly #allowHalfOpen: boolean
   readonly #sockets = new Set<Socket>()
-  #life: Life | undefined
+  #incarnation: Incarnation | undefined
   #port = 0
 
   constructor(options: { allowHalfOpen?: boolean }, onConnection?: (socket: Socket) => void) {
@@ -330,28 +341,30 @@ export class Server extends EventEmitter {
     const scheduler = currentScheduler()!
     const { listeners } = ports()
     const port = options.port || ports().free()
-    this.#life = currentLife()
+    this.#incarnation = currentIncarnation()
     if (onListening) this.once('listening', onListening)
     if (listeners.has(port)) {
-      scheduler.after(0, this.#life, () => this.emit('error', systemError('EADDRINUSE', 'listen', `127.0.0.1:${port}`)))
+      scheduler.after(0, this.#incarnation, () =>
+        this.emit('error', systemError('EADDRINUSE', 'listen', `127.0.0.1:${port}`)),
+      )
       return this
     }
     this.#port = port
     this.listening = true
     this.ref()
     listeners.set(port, this)
-    this.#life?.onEnd(() => this.#stop())
-    scheduler.after(0, this.#life, () => this.emit('listening'))
+    this.#incarnation?.onEnd(() => this.#stop())
+    scheduler.after(0, this.#incarnation, () => this.emit('listening'))
     return this
   }
 
   /** Accepts a connection. The listening process gets the `connection` event when it next runs. */
   accept(client: Socket, port: number): void {
-    const socket = new Socket({ allowHalfOpen: this.#allowHalfOpen }, this.#life)
+    const socket = new Socket({ allowHalfOpen: this.#allowHalfOpen }, this.#incarnation)
     socket.localPort = port
     socket.join(client, client.localPort)
     client.join(socket, port)
-    currentScheduler()!.after(0, this.#life, () => {
+    currentScheduler()!.after(0, this.#incarnation, () => {
       // If the server has closed meanwhile, drop the connection, as the kernel does with its backlog.
       if (!this.listening) return void socket.destroy()
       this.#sockets.add(socket)
@@ -378,17 +391,17 @@ export class Server extends EventEmitter {
     this.#stop()
     if (onClose) this.once('close', () => onClose())
     if (wasListening || onClose)
-      currentScheduler()?.after(0, this.#life, () => this.#sockets.size === 0 && this.emit('close'))
+      currentScheduler()?.after(0, this.#incarnation, () => this.#sockets.size === 0 && this.emit('close'))
     return this
   }
 
   ref(): this {
-    this.#life?.keepRunning(this, this.listening)
+    this.#incarnation?.keepRunning(this, this.listening)
     return this
   }
 
   unref(): this {
-    this.#life?.keepRunning(this, false)
+    this.#incarnation?.keepRunning(this, false)
     return this
   }
 }

@@ -5,4 +5,4 @@ export function simulatedEngine(): never {
   throw new MupibError('bug', 'a simulated process runs no simulations')
 }
 
-export const runSearch = (): never => simulatedEngine()
+export { simulatedEngine as runAlone, simulatedEngine as runSearch, simulatedEngine as runWanted }

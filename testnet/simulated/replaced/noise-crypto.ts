@@ -1,10 +1,10 @@
-// node/common/p2p/noise-crypto.ts of the simulated build. Keys are hashes, and messages are sent in clear with a tag.
+// node/platform/p2p/noise-crypto.ts of the simulated build. Keys are hashes, and messages are sent in clear with a tag.
 // Real ciphers would take a tenth of the processor time, and no simulated adversary attacks them.
 import { createHash } from 'node:crypto'
 import type * as real from '@chainsafe/libp2p-noise'
 import { randomBytes } from './node-crypto.ts'
 
-export { onlyEd25519 } from '../../../node/common/p2p/noise-crypto.ts'
+export { onlyEd25519 } from '../../../node/platform/p2p/noise-crypto.ts'
 
 type Crypto = real.ICryptoInterface
 type Bytes = Parameters<Crypto['hashSHA256']>[0]

@@ -1,17 +1,17 @@
 // Keeps a stopped bank's store in memory, for tests that run thousands of commands. Opening the store on disk, and checking
 // the keys in the bank's folder, would take most of their time.
 import { onTestFinished, vi } from 'vitest'
-import * as books from '../../../../node/bank/accounts/books.ts'
-import { Context } from '../../../../node/bank/context.ts'
+import { BankContext } from '../../../../node/bank/context.ts'
 import * as homes from '../../../../node/bank/home.ts'
 import { type Item, sealNote } from '../../../../node/bank/notes/note.ts'
 import { createRecoveryHooks } from '../../../../node/bank/recovery/hooks.ts'
 import { beginNotes, bookMissing, readNote } from '../../../../node/bank/recovery/missing.ts'
-import * as currencies from '../../../../node/common/party/currency-note.ts'
-import { MemberRegistry } from '../../../../node/common/party/members/member-registry.ts'
-import { openPartyStore } from '../../../../node/common/party/party-store.ts'
-import type { Database, WriteOp } from '../../../../node/common/storage/database.ts'
-import { createMemoryDatabase } from '../../../../node/common/storage/memory-database.ts'
+import * as shipped from '../../../../node/extensions/bank.ts'
+import * as currencies from '../../../../node/party/currency-note.ts'
+import { MemberRegistry } from '../../../../node/party/members/member-registry.ts'
+import { openPartyStore } from '../../../../node/party/party-store.ts'
+import type { Database, WriteOp } from '../../../../node/platform/storage/database.ts'
+import { createMemoryDatabase } from '../../../../node/platform/storage/memory-database.ts'
 
 async function rowsOf(database: Database): Promise<WriteOp[]> {
   const rows: WriteOp[] = []
@@ -21,7 +21,10 @@ async function rowsOf(database: Database): Promise<WriteOp[]> {
 }
 
 /** Does what a start with `--recover` does with notes, given the items of a lost store that has noted none of them. */
-export async function recoverFrom(context: Context, items: readonly { number: number; item: Item }[]): Promise<void> {
+export async function recoverFrom(
+  context: BankContext,
+  items: readonly { number: number; item: Item }[],
+): Promise<void> {
   const { accounts, notes, home } = context
   await context.write([accounts.putStart(Date.now(), true)])
   await beginNotes(context, true)
@@ -33,7 +36,7 @@ export async function recoverFrom(context: Context, items: readonly { number: nu
 /** For the rest of the test, commands use a copy of the store. `backUp` returns a function that puts its present state back. */
 export async function inMemory(dir: string) {
   const home = homes.openBankHome(dir)
-  const stored = await openPartyStore(home, { createIfMissing: false })
+  const stored = await openPartyStore(home, { extensions: shipped.bankExtensions, createIfMissing: false })
   await (await MemberRegistry.open(home, stored)).close()
   let database = stored
   async function backUp(): Promise<() => Promise<void>> {
@@ -45,11 +48,11 @@ export async function inMemory(dir: string) {
   }
   await (await backUp())()
   await stored.close()
-  const context = (): Context =>
-    new Context(home, database, () => {}, { allowsSpending: true, isForCommand: true, createRecoveryHooks })
+  const options = { extensions: shipped.bankExtensions, allowsSpending: true, isForCommand: true, createRecoveryHooks }
+  const context = () => new BankContext(home, database, () => {}, options) as shipped.FullContext
   const currency = currencies.currencyIn(dir)
   const spies = [
-    vi.spyOn(books, 'withStore').mockImplementation((_home, work) => work(context())),
+    vi.spyOn(shipped, 'withStore').mockImplementation((_home, work) => work(context())),
     vi.spyOn(homes, 'openBankHome').mockReturnValue(home),
     vi.spyOn(currencies, 'currencyIn').mockReturnValue(currency),
   ]

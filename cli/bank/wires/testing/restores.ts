@@ -2,9 +2,9 @@
 // only the statements, imports those that the bank names, and repeats nothing.
 import { expect } from 'vitest'
 import { Random } from '../../../../consensus/random.ts'
-import { withStore } from '../../../../node/bank/accounts/books.ts'
 import { Bank } from '../../../../node/bank/bank.ts'
 import { openBankHome } from '../../../../node/bank/home.ts'
+import { bankExtensions, withStore } from '../../../../node/extensions/bank.ts'
 import { identify } from '../../../../node/testing/parties/bank.ts'
 import { userKey } from '../../../../node/testing/parties/homes.ts'
 import { toHex } from '../../../../proto/bytes.ts'
@@ -46,7 +46,7 @@ class History {
   }
 
   async withBank(work: (bank: Bank) => Promise<unknown>, recover = false): Promise<void> {
-    const bank = await Bank.open({ home: openBankHome(this.#world.file('bank')), recover })
+    const bank = await Bank.open({ extensions: bankExtensions, home: openBankHome(this.#world.file('bank')), recover })
     await work(bank).finally(() => bank.close())
   }
 

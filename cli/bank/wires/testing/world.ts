@@ -2,14 +2,14 @@
 import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { expect, onTestFinished, vi } from 'vitest'
-import { withStore } from '../../../../node/bank/accounts/books.ts'
 import { openAccount } from '../../../../node/bank/accounts/opening.ts'
-import type { Context } from '../../../../node/bank/context.ts'
 import { openBankHome } from '../../../../node/bank/home.ts'
-import { importPart } from '../../../../node/bank/wires/imports.ts'
-import { currencyIn } from '../../../../node/common/party/currency-note.ts'
-import * as dismissal from '../../../../node/common/party/members/dismissal.ts'
-import { partyConfigFile } from '../../../../node/common/party/party-home.ts'
+import { type FullContext, withStore } from '../../../../node/extensions/bank.ts'
+import { readStatements } from '../../../../node/extensions/bank-files/formats/camt.ts'
+import { importPart } from '../../../../node/extensions/bank-files/imports.ts'
+import { currencyIn } from '../../../../node/party/currency-note.ts'
+import * as dismissal from '../../../../node/party/members/dismissal.ts'
+import { partyConfigFile } from '../../../../node/party/party-home.ts'
 import { admit, identify } from '../../../../node/testing/parties/bank.ts'
 import { foundBank } from '../../../../node/testing/parties/bank-world.ts'
 import { userKey } from '../../../../node/testing/parties/homes.ts'
@@ -19,7 +19,6 @@ import { renewCertificate } from '../../../../proto/issuing.ts'
 import { paymentReference } from '../../../../proto/joining/payment-reference.ts'
 import { keyOf } from '../../../../proto/testing/fixtures.ts'
 import { run } from '../../../testing/in-process.ts'
-import { readStatements } from '../camt.ts'
 import { bankIban, camtOf, closingOf, type TestEntry, type TestStatement } from './statements.ts'
 
 export const payeeIban = 'NL91ABNA0417164300'
@@ -39,7 +38,7 @@ export async function bankWithRealAccount(decimals = 2) {
 
   const { dir, store, network } = bank.home
   const file = (name: string): string => path.join(net.dir, name)
-  const inStore = <T>(work: (context: Context) => Promise<T>): Promise<T> => withStore(openBankHome(dir), work)
+  const inStore = <T>(work: (context: FullContext) => Promise<T>): Promise<T> => withStore(openBankHome(dir), work)
   const attempt = (...args: string[]) => run('bank', ...args, '--offline', '--dir', net.dir, '--quiet')
   async function cli(...args: string[]) {
     const { output, errors } = await attempt(...args)

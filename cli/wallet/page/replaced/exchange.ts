@@ -1,8 +1,8 @@
-// node/common/http/exchange.ts on `fetch`.
-import type { HttpReply, HttpRequest } from '../../../../node/common/http/exchange.ts'
-import { nonceBytes } from '../../../../node/common/http/signed-http.ts'
-import { deadline } from '../../../../node/common/runtime/deadline.ts'
-import { atMost } from '../../../../node/common/runtime/timers.ts'
+// node/platform/http/exchange.ts on `fetch`.
+import type { HttpReply, HttpRequest } from '../../../../node/platform/http/exchange.ts'
+import { nonceBytes } from '../../../../node/platform/http/signed-http.ts'
+import { deadline } from '../../../../node/platform/runtime/deadline.ts'
+import { atMost } from '../../../../node/platform/runtime/timers.ts'
 import { MupibError } from '../../../../proto/errors.ts'
 import { genesis, settings } from '../settings.ts'
 import { answerOf, givenUp, type Party } from '../silence.ts'

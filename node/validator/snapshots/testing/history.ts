@@ -6,7 +6,14 @@ import { signCharter, withSignatures } from '../../../../proto/charter/charter.t
 import { type CharterChanges, charterRecord, nextCharter } from '../../../../proto/charter/draft.ts'
 import { digestOf, zeroDigest } from '../../../../proto/crypto/hash.ts'
 import { type Genesis, genesisHash, genesisToJson } from '../../../../proto/genesis.ts'
-import { decodeRecord, type LedgerRecord, type SignedRecord, signRecord } from '../../../../proto/records.ts'
+import {
+  decodeRecord,
+  type LedgerRecord,
+  type SignedRecord,
+  signRecord,
+  type TokenBatch,
+  unnumbered,
+} from '../../../../proto/records.ts'
 import { keyOf } from '../../../../proto/testing/fixtures.ts'
 import {
   groupDigest,
@@ -17,9 +24,9 @@ import {
   TokenHasher,
 } from '../../../../proto/token.ts'
 import { OfflineLedger } from '../../../../testnet/bench/load/offline-ledger.ts'
-import type { Database } from '../../../common/storage/database.ts'
-import { openLevelDatabase } from '../../../common/storage/level-database.ts'
 import { layOutTokens } from '../../../ledger/form.ts'
+import type { Database } from '../../../platform/storage/database.ts'
+import { openLevelDatabase } from '../../../platform/storage/level-database.ts'
 
 export const validatorKeys = Array.from({ length: 8 }, (_, i) => keyOf(`validator-${i}`))
 
@@ -108,6 +115,12 @@ export class Signers {
     const terms = number === 1 ? { w0: 100, model: 'neutral', rounding: 'floor' } : undefined
     const body = { kind: 'tokenBlock', user: keyOf(user).publicKey, pending: false, terms, ...layOutTokens(payments) }
     return this.#sign('auditor', user, body)
+  }
+
+  batch(...blocks: SignedRecord[]): SignedRecord {
+    const heading = { network: genesisHash(this.#genesis), signer: this.#fingerprint('auditor'), ...unnumbered }
+    const record: TokenBatch = { kind: 'tokenBatch', ...heading, blocks: blocks as TokenBatch['blocks'] }
+    return decodeRecord(signRecord(record, keyOf('auditor')).bytes)
   }
 
   /** Creates the first charter, which the authority and all validators have signed. */

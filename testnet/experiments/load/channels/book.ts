@@ -2,12 +2,12 @@
 import { Books } from '../../../../node/bank/accounts/books.ts'
 import { type StatementOfJson, wholeStatement } from '../../../../node/bank/api/json.ts'
 import { booksCalls } from '../../../../node/bank/api/operations.ts'
-import type { Context } from '../../../../node/bank/context.ts'
-import { readCertificateFile } from '../../../../node/common/party/party-home.ts'
-import { toMupibError } from '../../../../node/common/runtime/errors.ts'
+import type { FullContext } from '../../../../node/extensions/bank.ts'
+import { readCertificateFile } from '../../../../node/party/party-home.ts'
+import { toMupibError } from '../../../../node/platform/runtime/errors.ts'
 import { toHex } from '../../../../proto/bytes.ts'
 import type { Digest } from '../../../../proto/crypto/hash.ts'
-import { type Operator, statementAt } from '../../../load/market.ts'
+import { type Operator, statementAt } from '../../../load/network-client.ts'
 import type { Actor } from '../../../network/folders.ts'
 import type { EventOf } from '../../checkers/inquiry.ts'
 import type { Seen } from '../../history.ts'
@@ -34,7 +34,7 @@ export const booksAt = (bank: Operator): ChannelBooks => ({
 })
 
 /** Reads the store of a stopped bank. */
-export const booksIn = (context: Context): ChannelBooks => ({
+export const booksIn = (context: FullContext): ChannelBooks => ({
   async status(channel) {
     const status = context.channels.file(channel)?.status
     return status && { ...status, paid: `${status.paid}`, returned: `${status.returned}` }

@@ -3,14 +3,14 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { closeChannel, showChannels, type Whose, withChannels } from '../../../../cli/channel/operations.ts'
 import { payIn } from '../../../../cli/channel/paying.ts'
-import { channelLimits } from '../../../../node/common/channel/limits.ts'
-import { signedCall } from '../../../../node/common/http/client.ts'
-import { CertificateChecks } from '../../../../node/common/http/identity.ts'
-import { identityOf } from '../../../../node/common/party/party-home.ts'
-import { serviceNamed } from '../../../../node/common/party/services.ts'
-import { following } from '../../../../node/common/runtime/deadline.ts'
-import { type ClientRule, stepClient } from '../../../../node/wallet/channels/client-rules.ts'
-import type { ClientChannelShown, WalletChannels } from '../../../../node/wallet/channels/wallet-channels.ts'
+import { type ClientRule, stepClient } from '../../../../node/extensions/channels/buyer/client-rules.ts'
+import type { ClientChannelShown, WalletChannels } from '../../../../node/extensions/channels/buyer/wallet-channels.ts'
+import { channelLimits } from '../../../../node/extensions/channels/limits.ts'
+import { identityOf } from '../../../../node/party/party-home.ts'
+import { serviceNamed } from '../../../../node/party/services.ts'
+import { signedCall } from '../../../../node/platform/http/client.ts'
+import { CertificateChecks } from '../../../../node/platform/http/identity.ts'
+import { following } from '../../../../node/platform/runtime/deadline.ts'
 import type { WalletHome } from '../../../../node/wallet/home.ts'
 import { type ChannelClaim, signClose } from '../../../../proto/channel/claims.ts'
 import type { Digest } from '../../../../proto/crypto/hash.ts'
@@ -263,7 +263,11 @@ export class ChannelShopper {
   #tell(channel: Digest): void {
     const { load, till } = this.#order
     const behaviours = { clientIs: load.client, tillIs: load.vendor, ahead: load.ahead }
-    const terms = { unit: String(load.unit), paymentsMax: load.payments }
+    const terms = {
+      unit: String(load.unit),
+      paymentsMax: load.payments,
+      ...(load.crowd > 0 && { isCrowded: true as const }),
+    }
     this.#see({ type: 'channel', channel, client: this.#home.name, till, ...behaviours, ...terms })
   }
 

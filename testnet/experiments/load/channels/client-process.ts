@@ -2,9 +2,9 @@
 // file in its folder holds its instructions; it appends its observations to another, one per line.
 import * as fs from 'node:fs'
 import * as path from 'node:path'
-import { readJson } from '../../../../node/common/runtime/files.ts'
-import { aborted, interruptible } from '../../../../node/common/runtime/interrupt.ts'
-import { removeRunFile, writeRunFile } from '../../../../node/common/runtime/run-file.ts'
+import { readJson } from '../../../../node/platform/runtime/files.ts'
+import { aborted, interruptible } from '../../../../node/platform/runtime/interrupt.ts'
+import { removeRunFile, writeRunFile } from '../../../../node/platform/runtime/run-file.ts'
 import { openWalletHome } from '../../../../node/wallet/home.ts'
 import { type ChannelOrder, type ChannelSeen, ChannelShopper } from './channel-shopper.ts'
 

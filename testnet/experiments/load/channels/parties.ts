@@ -1,6 +1,6 @@
 // Creates the parties of channels in a local network: a till, and clients with money and instructions.
 import { lockSuites } from '../../../../proto/channel/terms.ts'
-import { openMarket, openUser } from '../../../load/market.ts'
+import { openNetworkClient, openUser } from '../../../load/network-client.ts'
 import { openAccounts } from '../../../network/accounts.ts'
 import { type Actor, type NetworkFiles, writeJson } from '../../../network/folders.ts'
 import { makeVendor } from '../../../network/vendors.ts'
@@ -51,7 +51,7 @@ export async function makeTill(network: NetworkFiles, till: Actor, load: Channel
 /** Creates a client's folder, with money for all of its channels. */
 export async function makeClient(network: NetworkFiles, client: Actor, till: Actor, load: ChannelRates): Promise<void> {
   const needed = BigInt(load.unit) * BigInt(load.payments) * BigInt(load.each)
-  await openUser(openMarket(network), client.name, needed)
+  await openUser(openNetworkClient(network), client.name, needed)
   const order: ChannelOrder = { load, till: till.name }
   writeJson(orderFileOf(client.folder), order)
 }

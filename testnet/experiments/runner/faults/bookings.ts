@@ -1,12 +1,12 @@
 // The bank's operator books by hand while other faults last. It repeats a booking until the bank confirms it, and never
 // afterwards: it keeps no list for a restore. At the end, the bank must have each confirmed booking once.
 import * as path from 'node:path'
-import * as authority from '../../../../cli/authority/authority.ts'
+import * as authority from '../../../../node/authority/authority.ts'
 import type { AccountJson, BooksJson } from '../../../../node/bank/api/json.ts'
-import { readCertificateFile } from '../../../../node/common/party/party-home.ts'
+import { readCertificateFile } from '../../../../node/party/party-home.ts'
 import { MupibError } from '../../../../proto/errors.ts'
 import { certificateToText } from '../../../../proto/payment/certificate-text.ts'
-import { type Operator, statementAt } from '../../../load/market.ts'
+import { type Operator, statementAt } from '../../../load/network-client.ts'
 import { unlessBug } from '../../../load/shopper.ts'
 import { pause } from '../../../shared/waiting.ts'
 import { flushAll } from '../books.ts'
@@ -28,7 +28,7 @@ class Clerk {
 
   constructor(context: FaultContext) {
     this.#context = context
-    this.#bank = context.market.banks.get('bank')!
+    this.#bank = context.networkClient.banks.get('bank')!
     this.#name = `saver-${context.random.uint32()}`
   }
 
@@ -36,16 +36,16 @@ class Clerk {
     const { random } = this.#context
     const step = this.#account ? random.pick(['deposit', 'debit', 'payOut', 'payOut', 'key'] as const) : 'key'
     // A certificate must reach the bank before its authority is cut off.
-    if (step === 'key') await this.#context.field.certifying.run('savers', () => this.#openForNewKey())
+    if (step === 'key') await this.#context.supervisor.certifying.run('savers', () => this.#openForNewKey())
     else if (step === 'payOut') await this.#payOut(random.pick(['vendor-1', 'vendor-1', 'auditor']))
     else if (step === 'deposit' || this.#balance === 0n) await this.#book(BigInt(random.between(1, 100)))
     else await this.#book(-BigInt(random.between(1, Number(this.#balance))))
   }
 
   async #openForNewKey(): Promise<void> {
-    const { field, manifest, random } = this.#context
-    const out = path.join(field.files.dir, `${this.#name}-${random.uint32()}`)
-    const asking = { dir: field.files.dir, limitMs: patienceMs(manifest), progress: () => {} }
+    const { supervisor, manifest, random } = this.#context
+    const out = path.join(supervisor.files.dir, `${this.#name}-${random.uint32()}`)
+    const asking = { dir: supervisor.files.dir, limitMs: patienceMs(manifest), progress: () => {} }
     await insist(
       async () => void (await authority.issue(asking, this.#name, { role: 'user', out, ...month })),
       this.#context,
@@ -84,9 +84,9 @@ class Clerk {
 
   /** Reports what the bank has lost or doubled. Throws if it does not come to rest. */
   async check(): Promise<void> {
-    const { market, recorder } = this.#context
+    const { networkClient, recorder } = this.#context
     await insist(async () => {
-      await flushAll(market)
+      await flushAll(networkClient)
       const { check } = await this.#bank<BooksJson>('GET', '/books')
       const { state } = await this.#bank<{ state: string }>('GET', '/status')
       if (!check.holds || state !== 'running') throw new MupibError('refused', `the bank is ${state}: ${check.faults}`)
@@ -102,7 +102,7 @@ class Clerk {
 }
 
 export const bookByHand: Begin<'bookByHand'> = async context => {
-  const { field, random, signal } = context
+  const { supervisor, random, signal } = context
   const clerk = new Clerk(context)
   let isOver = false
   // The last booking may outlast the fault, because the bank may be away until all faults end.
@@ -113,7 +113,7 @@ export const bookByHand: Begin<'bookByHand'> = async context => {
     } while (!isOver && !signal.aborted)
   })()
   booking.catch(() => {})
-  field.lastSteps.push(() => booking.then(() => clerk.check()))
+  supervisor.lastSteps.push(() => booking.then(() => clerk.check()))
   const end = async (): Promise<void> => {
     isOver = true
   }

@@ -2,9 +2,9 @@
 
 import * as fs from 'node:fs'
 import * as path from 'node:path'
-import * as authority from '../../../../cli/authority/authority.ts'
-import { readCertificateFile } from '../../../../node/common/party/party-home.ts'
-import { readJson } from '../../../../node/common/runtime/files.ts'
+import * as authority from '../../../../node/authority/authority.ts'
+import { readCertificateFile } from '../../../../node/party/party-home.ts'
+import { readJson } from '../../../../node/platform/runtime/files.ts'
 import { toHex } from '../../../../proto/bytes.ts'
 import { floodClient } from '../../../load/flood-records.ts'
 import { unlessBug } from '../../../load/shopper.ts'
@@ -16,17 +16,17 @@ import { handOverLastStatements } from '../removed-banks.ts'
 import { type Begin, type FaultContext, nothingToEnd } from './fault.ts'
 import { type Asking, certificateIn, decide, insist, isMember, month, replaceKey } from './operators.ts'
 
-const folderOf = ({ field }: FaultContext, name: string): string =>
-  name.startsWith('user') ? path.join(field.files.usersFolder, name) : field.actor(name).folder
+const folderOf = ({ supervisor }: FaultContext, name: string): string =>
+  name.startsWith('user') ? path.join(supervisor.files.usersFolder, name) : supervisor.actor(name).folder
 
 export const revoke: Begin<'revoke'> = async (context, { member }) => {
   decide(context, member, 'revocation', async asking => {
-    if (context.field.revoked.has(member)) return `the certificate of ${member} is revoked already`
+    if (context.supervisor.revoked.has(member)) return `the certificate of ${member} is revoked already`
     // Pass the certificate, because a name is ambiguous after a change of key. The flooder has no folder, but only one
     // key.
     const named = member === floodClient ? member : certificateIn(folderOf(context, member))
     const { height } = await authority.revoke(asking, named, 'experiment')
-    context.field.revoked.add(member)
+    context.supervisor.revoked.add(member)
     context.recorder.see({ type: 'revoked', party: member })
     // A revoked user keeps retrying but gets no answer, so the run must not wait for it.
     context.purchases.shoppers.find(({ name }) => name === member)?.stopWaiting()
@@ -39,8 +39,8 @@ export const revoke: Begin<'revoke'> = async (context, { member }) => {
  * Switches honest parties from a removed bank to the first bank. Cheating users keep spending the removed bank's
  * tokens.
  */
-async function leaveBank({ field, purchases }: FaultContext, removed: string): Promise<void> {
-  const { bank, auditors, vendors } = field.files
+async function leaveBank({ supervisor, purchases }: FaultContext, removed: string): Promise<void> {
+  const { bank, auditors, vendors } = supervisor.files
   const rename = (folder: string): void => editConfig(path.join(folder, 'config.json'), () => ({ bank: bank.name }))
   const services = [...auditors, ...vendors].filter(
     ({ configFile }) => (readJson(configFile, 'bad_config') as { bank?: string }).bank === removed,
@@ -48,7 +48,7 @@ async function leaveBank({ field, purchases }: FaultContext, removed: string): P
   for (const shopper of purchases.shoppers)
     if (!(shopper instanceof WalletShopper) && shopper.home.own.bank === removed) shopper.stopWaiting()
   await Promise.all([
-    ...services.map(({ name, folder }) => field.restart(name, () => rename(folder))),
+    ...services.map(({ name, folder }) => supervisor.restart(name, () => rename(folder))),
     ...purchases.honest.filter(({ wallet }) => wallet.home.own.bank === removed).map(user => user.restart(rename)),
   ])
 }
@@ -56,18 +56,23 @@ async function leaveBank({ field, purchases }: FaultContext, removed: string): P
 export const remove: Begin<'remove'> = async (context, { member, lastStatement }) => {
   decide(context, member, 'removal', async asking => {
     const { height } = await authority.end(asking, member)
-    context.field.revoked.add(member)
-    context.field.removed.add(member)
-    if (lastStatement === 'early') await handOverLastStatements(context.field, member)
-    if (context.market.banks.has(member)) await leaveBank(context, member)
+    context.supervisor.revoked.add(member)
+    context.supervisor.removed.add(member)
+    if (lastStatement === 'early') await handOverLastStatements(context.supervisor, member)
+    if (context.networkClient.banks.has(member)) await leaveBank(context, member)
     return `${member} is no member after height ${height}`
   })
   return { nodes: [member], text: `${member} removed`, end: nothingToEnd }
 }
 
 /** Issues another certificate for the key of a vendor or a client, and returns its file. */
-async function reissue({ field, random }: FaultContext, asking: Asking, name: string, days: number): Promise<string> {
-  const { kind, folder, certificateFile } = field.actor(name)
+async function reissue(
+  { supervisor, random }: FaultContext,
+  asking: Asking,
+  name: string,
+  days: number,
+): Promise<string> {
+  const { kind, folder, certificateFile } = supervisor.actor(name)
   const out = path.join(folder, `new-${random.uint32()}`)
   const publicKey = toHex(readCertificateFile(certificateFile).facts.publicKey)
   await authority.issue(asking, name, { role: kind === 'vendor' ? kind : 'user', out, publicKey, days })
@@ -75,7 +80,7 @@ async function reissue({ field, random }: FaultContext, asking: Asking, name: st
 }
 
 export const renew: Begin<'renew'> = async (context, { member, validFor }) => {
-  const { field } = context
+  const { supervisor } = context
   const days = validFor === undefined ? month.days : validFor / 86_400_000
   decide(context, member, 'renewal', async asking => {
     const issuing = isMember(member)
@@ -83,10 +88,10 @@ export const renew: Begin<'renew'> = async (context, { member, validFor }) => {
       : reissue(context, asking, member, days)
     const file = await issuing.catch((error: unknown) => {
       const hasExpired = unlessBug(error).code === 'times' && validFor !== undefined
-      if (!hasExpired && !field.revoked.has(member)) throw error
+      if (!hasExpired && !supervisor.revoked.has(member)) throw error
     })
     if (!file) return `${member} is revoked, or its new certificate has expired before it was admitted`
-    await field.restart(member, () => fs.copyFileSync(file, field.actor(member).certificateFile))
+    await supervisor.restart(member, () => fs.copyFileSync(file, supervisor.actor(member).certificateFile))
     return `${member} has another certificate`
   })
   return { nodes: [member], text: `certificate of ${member} renewed`, end: nothingToEnd }
@@ -112,19 +117,19 @@ export const admit: Begin<'admit'> = async (context, { member }) => {
 
 /** Admits an auditor by the steps of docs/operators.md, and then adds a user of that auditor. */
 export const join: Begin<'join'> = async (context, { member }) => {
-  const { field, purchases } = context
+  const { supervisor, purchases } = context
   decide(context, member, 'admission', async asking => {
-    const actor = field.actor(member)
+    const actor = supervisor.actor(member)
     const { height } = await authority.admit(asking, actor.certificateFile, {})
-    await insist(() => openAccounts(field.files, [actor]), context)
-    await insist(() => field.join(member), context)
+    await insist(() => openAccounts(supervisor.files, [actor]), context)
+    await insist(() => supervisor.join(member), context)
     const accept = async (vendor: Actor): Promise<void> => {
       // Skip a revoked till: it cannot learn of the new auditor, so it would fail to restart.
-      if (field.revoked.has(vendor.name)) return
-      const refusal = await field.restart(vendor.name, () => acceptAuditor(vendor, member))
+      if (supervisor.revoked.has(vendor.name)) return
+      const refusal = await supervisor.restart(vendor.name, () => acceptAuditor(vendor, member))
       if (refusal) throw refusal
     }
-    await Promise.all(field.files.vendors.map(vendor => insist(() => accept(vendor), context)))
+    await Promise.all(supervisor.files.vendors.map(vendor => insist(() => accept(vendor), context)))
     await insist(() => purchases.addUser(`${member}-user-1`, member), context)
     return `${member} has been a member since height ${height}`
   })

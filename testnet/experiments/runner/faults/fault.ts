@@ -1,44 +1,32 @@
 // The context in which faults run, and the interface of a fault: it begins, and can be ended.
 
-import type { Market } from '../../../load/market.ts'
-import type { SeededRandom } from '../../../shared/random.ts'
+import type { NetworkClient } from '../../../load/network-client.ts'
+import type { Graph } from '../../../network/fault-proxy/topology.ts'
+import type { NodeState } from '../../../network/intended.ts'
 import type { Action, ActionName, Manifest } from '../../file/manifest.ts'
 import type { PurchaseLoad } from '../../load/purchase-load.ts'
-import type { Disks } from '../disks.ts'
-import type { Field } from '../field.ts'
 import type { Recorder } from '../recorder.ts'
-import type { LinkBook } from './link-book.ts'
+import type { Supervisor } from '../supervisor.ts'
+import type { Machine } from './active.ts'
 
-export type Processes = Pick<
-  Field,
-  | 'holds'
-  | 'validators'
-  | 'resolve'
-  | 'leader'
-  | 'start'
-  | 'kill'
-  | 'restart'
-  | 'pause'
-  | 'resume'
-  | 'setClock'
-  | 'untilState'
->
+type Questions = 'faults' | 'validators' | 'resolve' | 'leader' | 'isRunning' | 'whenIdle' | 'untilState'
+
+export type Processes = Machine['supervisor'] & Pick<Supervisor, Questions | 'restart'>
 
 /** What a run of consensus alone has too. A fault that needs no more works in both scopes. */
-export interface SharedContext {
-  readonly field: Processes
-  readonly links: LinkBook
+export interface SharedContext extends Machine {
+  readonly supervisor: Processes
+  readonly disks: Machine['disks'] & { has(name: string): boolean }
   readonly recorder: Recorder
-  readonly random: SeededRandom
   readonly progress: (line: string) => void
-  readonly signal: AbortSignal
+  /** Has a process die after so many more writes and sends. Throws `Skipped` on a real machine. */
+  endAfterSteps(name: string, steps: number): void
 }
 
 export interface FaultContext extends SharedContext {
   readonly manifest: Manifest
-  readonly field: Field
-  readonly disks: Disks
-  readonly market: Market
+  readonly supervisor: Supervisor
+  readonly networkClient: NetworkClient
   readonly purchases: PurchaseLoad
   /** Copies of stores, by validator, that `oldSnapshot` puts back. */
   readonly snapshots: Map<string, Snapshot>
@@ -50,10 +38,14 @@ export interface FaultContext extends SharedContext {
 export interface Begun {
   readonly nodes: readonly string[]
   readonly text: string
+  /** For `topology`: the links that remain. */
+  readonly graph?: Graph
   /** Set if the fault found nothing to act on. `text` then says why. */
   readonly isIdle?: true
-  /** Undoes the fault as far as possible. Remaining damage is repaired when the run heals. */
+  /** Ends the fault. Remaining damage is repaired when the run heals. */
   end(): Promise<void>
+  /** Ends a state that outlasts the fault, once the fault phase is over. */
+  endWithPhase?(): Promise<void>
 }
 
 /** Thrown if this machine or this engine cannot inject a fault. */
@@ -71,18 +63,14 @@ export const nothingToEnd = async (): Promise<void> => {}
 
 export const withoutEffect = (why: string): Begun => ({ nodes: [], text: why, isIdle: true, end: nothingToEnd })
 
-/** Repeats a step until the run ends or the returned function is called, which throws what a step has thrown. */
-export function repeating(signal: AbortSignal, step: (ended: AbortSignal) => Promise<void>): () => Promise<void> {
-  const stop = new AbortController()
-  const ended = AbortSignal.any([stop.signal, signal])
-  const steps = (async () => {
-    while (!ended.aborted) await step(ended)
-  })()
-  steps.catch(() => {})
-  return () => {
-    stop.abort()
-    return steps
-  }
+/** Begins a fault that holds these processes, their clocks or their disks in a state. */
+export async function held(
+  context: SharedContext,
+  nodes: readonly string[],
+  state: NodeState,
+  text: string,
+): Promise<Begun> {
+  return { nodes, text, end: await context.supervisor.faults.add(context, { nodes, state }) }
 }
 
 export const named = (nodes: readonly string[]): string => nodes.join(', ')

@@ -1,11 +1,11 @@
 // Floods of records, garbage, requests and connections.
 
 import * as net from 'node:net'
-import { signedCall } from '../../../../node/common/http/client.ts'
-import { exchange } from '../../../../node/common/http/exchange.ts'
-import { CertificateChecks } from '../../../../node/common/http/identity.ts'
-import { connectLedger } from '../../../../node/common/ledger-client/client.ts'
-import { identityOf } from '../../../../node/common/party/party-home.ts'
+import { connectLedger } from '../../../../node/party/ledger-client/client.ts'
+import { identityOf } from '../../../../node/party/party-home.ts'
+import { signedCall } from '../../../../node/platform/http/client.ts'
+import { exchange } from '../../../../node/platform/http/exchange.ts'
+import { CertificateChecks } from '../../../../node/platform/http/identity.ts'
 import type { WalletHome } from '../../../../node/wallet/home.ts'
 import { toHex } from '../../../../proto/bytes.ts'
 import { type Digest, sha256Hex, zeroDigest } from '../../../../proto/crypto/hash.ts'
@@ -13,12 +13,13 @@ import { randomSeed, signingKeyFromSeed } from '../../../../proto/crypto/keys.ts
 import { assert } from '../../../../proto/errors.ts'
 import { type SignedRecord, signRecord, unnumbered } from '../../../../proto/records.ts'
 import { type FloodBlock, FloodRecords, floodClient } from '../../../load/flood-records.ts'
-import { genesisSigner, openGenesisClient } from '../../../load/genesis-client.ts'
-import { openUser } from '../../../load/market.ts'
-import { pause } from '../../../shared/waiting.ts'
+import { genesisSigner, openGenesisClient, submitInBatch } from '../../../load/genesis-client.ts'
+import { openUser } from '../../../load/network-client.ts'
+import { trustingOf } from '../../../network/create.ts'
+import { pause, repeating } from '../../../shared/waiting.ts'
 import { floodsBy } from '../../file/actions.ts'
-import type { Field } from '../field.ts'
-import { type Begin, type FaultContext, repeating } from './fault.ts'
+import type { Supervisor } from '../supervisor.ts'
+import type { Begin, FaultContext } from './fault.ts'
 
 /** The interval between a flood's batches, in milliseconds, and the most sends in flight at once. */
 const feedEveryMs = 50
@@ -35,12 +36,14 @@ const junk = (bytes: number): Uint8Array => Uint8Array.from({ length: bytes }, (
 /**
  * Floods with an admitted auditor's records. `forgeries` sends token blocks that are expensive to check. Otherwise,
  * tangled token blocks alternate with records that an auditor may not sign or, for `garbage`, with junk bytes.
+ * A third of the token blocks travel in batches.
  */
-async function floodOfRecords({ field, random, recorder }: FaultContext, what: string): Promise<Flood> {
-  const { ledger, key, heading } = await openGenesisClient(field.files, floodClient)
-  const records = new FloodRecords(field.files)
+async function floodOfRecords({ supervisor, random, recorder }: FaultContext, what: string): Promise<Flood> {
+  const client = await openGenesisClient(supervisor.files, floodClient)
+  const { ledger, key, heading } = client
+  const records = new FloodRecords(supervisor.files)
   const waiting: FloodBlock[] = []
-  const nextBlock = (): SignedRecord => {
+  const nextBlock = (): FloodBlock => {
     if (waiting.length === 0) waiting.push(...(what === 'forgeries' ? [records.expensive()] : records.tangle(random)))
     const signed = waiting.pop()!
     recorder.see({
@@ -51,21 +54,45 @@ async function floodOfRecords({ field, random, recorder }: FaultContext, what: s
     })
     return signed
   }
-  const record = (place: number): SignedRecord => {
-    if (place % 2 === 0 || what === 'forgeries') return nextBlock()
+  const forbidden = (place: number): SignedRecord => {
     const head = { ...heading, number: 1, previous: zeroDigest }
     const reason = `flood ${place}`
     const signed = signRecord({ kind: 'revocation', ...head, certificate: heading.signer, reason }, key)
     return what === 'garbage' ? { ...signed, bytes: junk(signed.bytes.length) } : signed
   }
-  return { send: place => ledger.submit(record(place)), close: () => ledger.close() }
+  const send = (place: number): Promise<unknown> => {
+    if (place % 2 === 1 && what !== 'forgeries') return ledger.submit(forbidden(place))
+    return place % 3 === 2 ? submitInBatch(client, nextBlock()) : ledger.submit(nextBlock())
+  }
+  return { send, close: () => ledger.close() }
+}
+
+/** A user pays with forged tokens. Its second payment waits at the auditor, and goes to the ledger after the first. */
+async function floodOfPayments({ supervisor, networkClient, purchases }: FaultContext): Promise<Flood> {
+  const { auditors, vendors } = supervisor.files
+  // Each forged token is charged, so even the largest W0 lasts for only 20 such payments.
+  const forgeries = 50
+  const cheat = await purchases.addCheat(`forger-${purchases.shoppers.length}`, auditors[0]!.name, forgeries)
+  await cheat.withdraw(forgeries)
+  const price = BigInt(forgeries) * networkClient.tokenValue
+  // A till that checks tokens refuses these itself.
+  const vendor = trustingOf(vendors.map(({ name }) => name))[0] ?? vendors[0]!.name
+  const purchase = { vendor, item: `item at ${price}`, price, behaviour: 'forged', forgeries } as const
+  const open = new Set<Promise<unknown>>()
+  const send = async (): Promise<void> => {
+    if (open.size === 2) return
+    const offered = cheat.offer(cheat.sign(purchase, forgeries))
+    open.add(offered)
+    await offered.finally(() => open.delete(offered))
+  }
+  return { send, close: async () => {} }
 }
 
 /** An admitted auditor asks the ledger to settle every channel that it sees, whatever the time. */
-async function floodOfClaims(field: Field, signer = floodClient): Promise<Flood> {
-  const { ledger } = await openGenesisClient(field.files, floodClient)
-  const keyFile = field.parties.includes(signer) ? field.actor(signer).keyFile : undefined
-  const { key, heading } = genesisSigner(field.files, signer, keyFile)
+async function floodOfClaims(supervisor: Supervisor, signer = floodClient): Promise<Flood> {
+  const { ledger } = await openGenesisClient(supervisor.files, floodClient)
+  const keyFile = supervisor.parties.includes(signer) ? supervisor.actor(signer).keyFile : undefined
+  const { key, heading } = genesisSigner(supervisor.files, signer, keyFile)
   const channels: Digest[] = []
   const follow = async (): Promise<void> => {
     for await (const { answers } of ledger.follow(1, ['channelOpen'], new AbortController().signal))
@@ -82,14 +109,14 @@ async function floodOfClaims(field: Field, signer = floodClient): Promise<Flood>
 }
 
 /** Floods tills and auditors with malformed requests, signed by a certified user or unsigned. */
-function floodOfRequests(field: Field, user?: WalletHome): Flood {
-  const { vendors, auditors } = field.files
+function floodOfRequests(supervisor: Supervisor, user?: WalletHome): Flood {
+  const { vendors, auditors } = supervisor.files
   const caller = user && { identity: identityOf(user), checks: new CertificateChecks(user.roots), limitMs: 2_000 }
   return {
     send: async count => {
       const at = count % (vendors.length + auditors.length)
       const { name } = [...vendors, ...auditors][at]!
-      const base = field.http(name)
+      const base = supervisor.http(name)
       const [role, path] =
         at < vendors.length ? (['vendor', '/payments'] as const) : (['auditor', '/inquiries'] as const)
       if (caller) return signedCall(caller, { base, name, role }, 'POST', path, { payment: 'none' })
@@ -101,7 +128,7 @@ function floodOfRequests(field: Field, user?: WalletHome): Flood {
 }
 
 /** Floods with new, uncertified keys. Each dials every validator to submit a record, and gives up after a second. */
-function floodOfIdentities({ files }: Field): Flood {
+function floodOfIdentities({ files }: Supervisor): Flood {
   const { genesis, heading } = genesisSigner(files, floodClient)
   const ending = new AbortController()
   const tries = new Set<Promise<void>>()
@@ -150,8 +177,8 @@ function floodOfConnections(addresses: readonly { host: string; port: number }[]
   }
 }
 
-function validatorAddresses(field: Field): { host: string; port: number }[] {
-  return field.addresses().map(multiaddr => {
+function validatorAddresses(supervisor: Supervisor): { host: string; port: number }[] {
+  return supervisor.addresses().map(multiaddr => {
     const match = /\/ip4\/([\d.]+)\/tcp\/(\d+)/.exec(multiaddr)
     assert(match, `an address of a local validator: ${multiaddr}`)
     return { host: match[1]!, port: Number(match[2]) }
@@ -159,11 +186,12 @@ function validatorAddresses(field: Field): { host: string; port: number }[] {
 }
 
 async function openFlood(context: FaultContext, by: string, what: string, signer?: string): Promise<Flood> {
-  const { field, market } = context
-  if (by === 'auditor') return what === 'claims' ? floodOfClaims(field, signer) : floodOfRecords(context, what)
-  if (by === 'user') return floodOfRequests(field, await openUser(market, 'flooding-user', 1n))
-  if (what === 'requests') return floodOfRequests(field)
-  return what === 'identities' ? floodOfIdentities(field) : floodOfConnections(validatorAddresses(field))
+  const { supervisor, networkClient } = context
+  if (by === 'auditor') return what === 'claims' ? floodOfClaims(supervisor, signer) : floodOfRecords(context, what)
+  if (by === 'user' && what === 'forgeries') return floodOfPayments(context)
+  if (by === 'user') return floodOfRequests(supervisor, await openUser(networkClient, 'flooding-user', 1n))
+  if (what === 'requests') return floodOfRequests(supervisor)
+  return what === 'identities' ? floodOfIdentities(supervisor) : floodOfConnections(validatorAddresses(supervisor))
 }
 
 export const flood: Begin<'flood'> = async (context, { by, what = floodsBy[by][0], perSecond, signer }) => {

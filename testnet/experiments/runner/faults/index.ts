@@ -1,13 +1,13 @@
 // All faults of real runs by name, and the clock by which they begin and end.
 import { MupibError } from '../../../../proto/errors.ts'
-import { whenPassed } from '../../../shared/waiting.ts'
+import { forAll, pause, whenPassed } from '../../../shared/waiting.ts'
 import { hasSizeZero } from '../../file/effects.ts'
 import type { Action, ActionName, Fault } from '../../file/manifest.ts'
 import { type Stretch, stretchesOf } from '../schedule.ts'
 import { bookByHand } from './bookings.ts'
 import * as certificates from './certificates.ts'
 import * as clocks from './clocks.ts'
-import { type Begin, type Begun, type FaultContext, type SharedContext, Skipped } from './fault.ts'
+import { type Begin, type Begun, type FaultContext, nothingToEnd, type SharedContext, Skipped } from './fault.ts'
 import * as floods from './floods.ts'
 import * as links from './links.ts'
 import * as moves from './moves.ts'
@@ -38,13 +38,18 @@ const begins: { readonly [Name in ActionName]: Begin<Name> } = {
   takeover,
 }
 
-/** Resolves the fault's `nodes` to process names, and begins it. Throws `Skipped` if this engine cannot inject it. */
-export async function beginFault(context: FaultContext, action: Action): Promise<Begun> {
-  const begin = begins[action.action] as (context: FaultContext, action: Action) => Promise<Begun>
-  return begin(context, 'nodes' in action ? { ...action, nodes: await context.field.resolve(action.nodes) } : action)
-}
+/** Returns a function that resolves a fault's `nodes` to process names, and begins it. That throws `Skipped`. */
+export const beginningWith =
+  <Context extends SharedContext>(known: { readonly [Name in ActionName]?: Begin<Name, Context> }) =>
+  async (context: Context, action: Action): Promise<Begun> => {
+    const begin = known[action.action] as (context: Context, action: Action) => Promise<Begun>
+    if (!('nodes' in action)) return begin(context, action)
+    return begin(context, { ...action, nodes: await context.supervisor.resolve(action.nodes) })
+  }
 
-/** Returns whether the relay injects this fault. */
+export const beginFault = beginningWith<FaultContext>(begins)
+
+/** Returns whether the fault proxy injects this fault. */
 export const isOfLinks = ({ action }: Action): boolean => action in links
 
 /** Targets that a fault names, as the file has them. */
@@ -61,10 +66,22 @@ export async function runFaults<Context extends SharedContext>(
   begin: (context: Context, action: Action) => Promise<Begun>,
 ): Promise<void> {
   const start = performance.now()
-  const phase: Phase = { start, phaseMs, skipped: new Set(), begin: action => begin(context, action) }
+  const stretches = stretchesOf(faults, phaseMs)
+  const timers = new Map<number, Promise<void>>()
+  const endings = new Set(stretches.flatMap(({ from, to }) => (from < to ? to : [])))
+  const until = (ms: number): Promise<void> =>
+    timers.getOrInsertComputed(ms, () => whenPassed(start, ms, context.signal))
+  const phase: Phase = {
+    isOver: () => performance.now() - start >= phaseMs,
+    untilEnd: until,
+    untilBeginning: ms => until(ms).then(() => (endings.has(ms) ? pause(0) : undefined)),
+    skipped: new Set(),
+    lastEnds: [],
+    begin: action => begin(context, action),
+  }
   // A fault's next repetition waits until the previous one has ended, however long that takes.
   const turns = new Map<number, Promise<void>>()
-  for (const stretch of stretchesOf(faults, phaseMs)) {
+  for (const stretch of stretches) {
     const before = turns.get(stretch.fault) ?? Promise.resolve()
     turns.set(
       stretch.fault,
@@ -73,13 +90,17 @@ export async function runFaults<Context extends SharedContext>(
   }
   const all = Promise.all(turns.values())
   all.catch(() => {})
-  await whenPassed(start, phaseMs, context.signal)
+  await until(phaseMs)
   await all
+  await forAll(phase.lastEnds, end => end())
 }
 
 interface Phase {
-  readonly start: number
-  readonly phaseMs: number
+  isOver(): boolean
+  /** Everything that is due at one time waits for one timer, and the ends come before the beginnings. */
+  untilEnd(ms: number): Promise<void>
+  untilBeginning(ms: number): Promise<void>
+  readonly lastEnds: Begun['end'][]
   /** The places of the faults that this engine cannot inject. */
   readonly skipped: Set<number>
   begin(action: Action): Promise<Begun>
@@ -89,12 +110,13 @@ async function runStretch(
   context: SharedContext,
   fault: Fault,
   { fault: place, from, to }: Stretch,
-  { start, phaseMs, skipped, begin }: Phase,
+  { isOver, untilEnd, untilBeginning, lastEnds, skipped, begin }: Phase,
 ): Promise<void> {
   const { recorder, progress, signal } = context
   if (skipped.has(place)) return
-  const isTooLate = performance.now() - start >= phaseMs
-  await whenPassed(start, from, signal)
+  const isTooLate = isOver()
+  await untilBeginning(from)
+  signal.throwIfAborted()
   const { action } = fault
   const began = recorder.now
   const skip = (why: string): void => {
@@ -111,12 +133,14 @@ async function runStretch(
     skipped.add(place)
     return skip(error.message)
   }
-  const { nodes, text, end, isIdle } = begun
+  const { nodes, text, graph, end, endWithPhase, isIdle } = begun
+  if (endWithPhase) lastEnds.push(endWithPhase)
   if (isIdle) return skip(text)
   progress(`fault: ${text}`)
   // Date the fault from when it was requested, because part of it may act before `begin` returns.
-  recorder.see({ type: 'fault', fault: place, action, edge: 'begins', nodes, text }, began)
-  await whenPassed(start, to, signal).catch(() => {})
+  recorder.see({ type: 'fault', fault: place, action, edge: 'begins', nodes, text, ...(graph && { graph }) }, began)
+  // A momentary fault is over now, also if its file gives it a duration.
+  if (end !== nothingToEnd || endWithPhase) await untilEnd(to).catch(() => {})
   try {
     await end()
   } catch (error) {

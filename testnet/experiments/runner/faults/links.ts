@@ -1,4 +1,5 @@
-// Faults of the network between validators, by the relay that every one of their links goes through.
+// Faults of the network between validators, by the fault proxy that every one of their links goes through.
+import { counted } from '../../../../proto/formatting.ts'
 import {
   type Direction,
   directionsBetween,
@@ -7,15 +8,15 @@ import {
   type LinkRules,
   partitionRules,
   ruleAll,
-} from '../../../network/relay/rules.ts'
-import { pause } from '../../../shared/waiting.ts'
+} from '../../../network/fault-proxy/rules.ts'
+import { cutsOutside, graphOf, topologyText } from '../../../network/fault-proxy/topology.ts'
+import { pause, repeating } from '../../../shared/waiting.ts'
 import {
   type ActionOf,
   type Begin,
   type Begun,
   named,
   nothingToEnd,
-  repeating,
   type SharedContext,
   withoutEffect,
 } from './fault.ts'
@@ -28,34 +29,35 @@ function directionsAt(validators: readonly string[], nodes: readonly string[]): 
   return [...directionsBetween(nodes, others), ...directionsOf(nodes)]
 }
 
-async function directionsIn({ field }: SharedContext, links: Links): Promise<{ of: Direction[]; nodes: string[] }> {
-  const { validators } = field
+async function directionsIn(
+  { supervisor }: SharedContext,
+  links: Links,
+): Promise<{ of: Direction[]; nodes: string[] }> {
+  const { validators } = supervisor
   if (links === 'all') return { of: directionsOf(validators), nodes: [...validators] }
   if ('of' in links) {
-    const nodes = await field.resolve(links.of)
+    const nodes = await supervisor.resolve(links.of)
     return { of: directionsAt(validators, nodes), nodes }
   }
-  const nodes = await field.resolve(links.between)
+  const nodes = await supervisor.resolve(links.between)
   return { of: directionsOf(nodes), nodes }
 }
 
 /** Rules that hold until the fault ends. */
-async function held(
-  { links }: SharedContext,
-  rules: readonly LinkRule[],
+async function ruled(
+  context: SharedContext,
+  links: readonly LinkRule[],
   nodes: readonly string[],
   text: string,
 ): Promise<Begun> {
   // The file's check cannot see this if the fault names `leader`.
-  if (rules.length === 0) return withoutEffect('it names no link between two validators')
-  const token = {}
-  await links.put(token, rules)
-  return { nodes, text, end: () => links.put(token, []) }
+  if (links.length === 0) return withoutEffect('it names no link between two validators')
+  return { nodes, text, end: await context.supervisor.faults.add(context, { links }) }
 }
 
 async function onLinks(context: SharedContext, links: Links, rules: LinkRules, what: string): Promise<Begun> {
   const { of, nodes } = await directionsIn(context, links)
-  return held(context, ruleAll(of, rules), nodes, `${what} on links of ${named(nodes)}`)
+  return ruled(context, ruleAll(of, rules), nodes, `${what} on links of ${named(nodes)}`)
 }
 
 export const delay: Begin<'delay', SharedContext> = (context, { links, by, jitter }) =>
@@ -75,21 +77,21 @@ export const flap: Begin<'flap', SharedContext> = (context, { links, down, up })
 
 export const reset: Begin<'reset', SharedContext> = async (context, action) => {
   const { of, nodes } = await directionsIn(context, action.links)
-  const connections = await context.links.reset(of)
-  if (connections === 0) return withoutEffect(`${named(nodes)} had no such connection`)
-  return { nodes, text: `${connections} connections of ${named(nodes)} reset`, end: nothingToEnd }
+  const connections = await context.proxy?.reset(of)
+  if (!connections) return withoutEffect(`${named(nodes)} had no such connection`)
+  return { nodes, text: `${counted(connections, 'connection')} of ${named(nodes)} reset`, end: nothingToEnd }
 }
 
 export const cut: Begin<'cut', SharedContext> = async (context, action) => {
-  const [from, to] = [await context.field.resolve(action.from), await context.field.resolve(action.to)]
+  const [from, to] = [await context.supervisor.resolve(action.from), await context.supervisor.resolve(action.to)]
   const directions = from.flatMap(one => to.filter(other => other !== one).map(other => ({ from: one, to: other })))
   const text = `nothing comes from ${named(from)} to ${named(to)}`
-  return held(context, ruleAll(directions, { cut: true }), [...new Set([...from, ...to])], text)
+  return ruled(context, ruleAll(directions, { cut: true }), [...new Set([...from, ...to])], text)
 }
 
 export const partition: Begin<'partition', SharedContext> = async (context, action) => {
-  const { validators } = context.field
-  const resolved = await Promise.all(action.groups.map(group => context.field.resolve(group)))
+  const { validators } = context.supervisor
+  const resolved = await Promise.all(action.groups.map(group => context.supervisor.resolve(group)))
   // If one group names `leader`, remove the current leader from the other groups.
   const leading = resolved[action.groups.findIndex(group => group.includes('leader'))]
   const groups = resolved
@@ -97,38 +99,46 @@ export const partition: Begin<'partition', SharedContext> = async (context, acti
     .filter(group => group.length > 0)
   const alone = validators.filter(name => !groups.flat().includes(name)).map(name => [name])
   const text = [...groups, ...alone].map(named).join(' | ')
-  return held(context, partitionRules(validators, groups), validators, text)
+  return ruled(context, partitionRules(validators, groups), validators, text)
 }
 
 const isolated = (validators: readonly string[], nodes: readonly string[]): LinkRule[] =>
   ruleAll(directionsAt(validators, nodes), { cut: true })
 
 export const isolate: Begin<'isolate', SharedContext> = async (context, { nodes }) => {
-  return held(context, isolated(context.field.validators, nodes), nodes, `${named(nodes)} cut off`)
+  return ruled(context, isolated(context.supervisor.validators, nodes), nodes, `${named(nodes)} cut off`)
 }
 
 export const bridge: Begin<'bridge', SharedContext> = async (context, action) => {
-  const { field } = context
-  const via = await field.resolve(action.via)
-  const [left, right] = await Promise.all(action.sides.map(side => field.resolve(side)))
+  const { supervisor } = context
+  const via = await supervisor.resolve(action.via)
+  const [left, right] = await Promise.all(action.sides.map(side => supervisor.resolve(side)))
   const between = directionsBetween(
     left!.filter(name => !via.includes(name)),
     right!.filter(name => !via.includes(name)),
   )
   // whoever is on neither side reaches both
-  const bridges = field.validators.filter(name => via.includes(name) || ![...left!, ...right!].includes(name))
+  const bridges = supervisor.validators.filter(name => via.includes(name) || ![...left!, ...right!].includes(name))
   const text = `${named(left!)} and ${named(right!)} meet only in ${named(bridges)}`
-  return held(context, ruleAll(between, { cut: true }), [...left!, ...via, ...right!], text)
+  return ruled(context, ruleAll(between, { cut: true }), [...left!, ...via, ...right!], text)
+}
+
+export const topology: Begin<'topology', SharedContext> = async (context, action) => {
+  const { validators } = context.supervisor
+  const graph = graphOf(action.graph, validators)
+  const text = `the links between validators are ${topologyText(action.graph) || 'all cut'}`
+  return { ...(await ruled(context, cutsOutside(graph, validators), validators, text)), graph }
 }
 
 export const followLeader: Begin<'followLeader', SharedContext> = async (context, { looksEvery }) => {
-  const { field, links, signal } = context
-  const token = {}
+  const { supervisor, signal } = context
+  let end = nothingToEnd
   const stop = repeating(signal, async ended => {
-    const leader = await field.leader()
-    if (!ended.aborted) await links.put(token, isolated(field.validators, [leader]))
+    const links = isolated(supervisor.validators, [await supervisor.leader()])
+    // Both changes are made at once, so a leader that stays is not let back in between.
+    if (!ended.aborted) [, end] = await Promise.all([end(), supervisor.faults.add(context, { links })])
     await pause(looksEvery, ended)
   })
   const text = `whoever leads is cut off, looked at every ${looksEvery} ms`
-  return { nodes: field.validators, text, end: () => stop().then(() => links.put(token, [])) }
+  return { nodes: supervisor.validators, text, end: () => stop().then(() => end()) }
 }

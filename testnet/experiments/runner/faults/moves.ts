@@ -8,7 +8,12 @@ import type { Begin, FaultContext } from './fault.ts'
 type Role = 'bank' | 'auditor'
 
 /** Edits a party's config to name the next bank or auditor (1), or the previous one (-1). */
-function nameAnother({ field: { files, removed } }: FaultContext, folder: string, role: Role, places: 1 | -1): void {
+function nameAnother(
+  { supervisor: { files, removed } }: FaultContext,
+  folder: string,
+  role: Role,
+  places: 1 | -1,
+): void {
   const names = files.names[`${role}s`].filter(name => role === 'auditor' || !removed.has(name))
   editConfig<Record<Role, string>>(path.join(folder, 'config.json'), config => ({
     [role]: names.at((names.indexOf(config[role]) + places) % names.length),
@@ -16,12 +21,12 @@ function nameAnother({ field: { files, removed } }: FaultContext, folder: string
 }
 
 async function change(context: FaultContext, party: string, role: Role): ReturnType<Begin<'changeBank'>> {
-  const { field, purchases } = context
+  const { supervisor, purchases } = context
   const users = purchases.honest
   const move = async (places: 1 | -1): Promise<void> => {
     const rewrite = (folder: string): void => nameAnother(context, folder, role, places)
     if (party === 'users') await Promise.all(users.map(user => user.restart(rewrite)))
-    else await field.restart(party, () => rewrite(field.actor(party).folder))
+    else await supervisor.restart(party, () => rewrite(supervisor.actor(party).folder))
   }
   await move(1)
   const nodes = party === 'users' ? users.map(({ name }) => name) : [party]

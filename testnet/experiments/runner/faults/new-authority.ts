@@ -1,13 +1,13 @@
 // The fault `replaceAuthority`, which follows the steps of docs/operating/authority.md.
 import * as fs from 'node:fs'
 import * as path from 'node:path'
-import { renew } from '../../../../cli/authority/authority.ts'
 import { certify } from '../../../../cli/authority/certify.ts'
 import { createAuthority } from '../../../../cli/authority/create.ts'
 import { takeOver } from '../../../../cli/authority/take-over.ts'
 import { readCertificates, writeBatch } from '../../../../cli/bank/round-files.ts'
-import type { Batch } from '../../../../node/bank/joining/round.ts'
-import { readCertificateFile } from '../../../../node/common/party/party-home.ts'
+import { renew } from '../../../../node/authority/authority.ts'
+import type { Batch } from '../../../../node/extensions/joining/round.ts'
+import { readCertificateFile } from '../../../../node/party/party-home.ts'
 import { MupibError } from '../../../../proto/errors.ts'
 import { bankOperator } from '../../../network/accounts.ts'
 import { charterAuthority } from '../../../network/ceremony.ts'
@@ -19,16 +19,16 @@ import { type Asking, certificateIn, decide, insist, patienceMs } from './operat
 const days = 730
 
 export const replaceAuthority: Begin<'replaceAuthority'> = async (context, { cutOff, lost }) => {
-  const { field, manifest } = context
+  const { supervisor, manifest } = context
   // Other decisions of the authority wait, because its folder changes hands.
   const others = new Set([
-    ...field.parties,
+    ...supervisor.parties,
     'savers',
     ...manifest.faults.flatMap(fault => ('member' in fault ? [fault.member] : [])),
   ])
   decide(context, 'validators', 'new authority', asking =>
     [...others].reduce(
-      (work, name) => () => field.certifying.run(name, work),
+      (work, name) => () => supervisor.certifying.run(name, work),
       () => replace(context, asking, cutOff, lost),
     )(),
   )
@@ -36,12 +36,12 @@ export const replaceAuthority: Begin<'replaceAuthority'> = async (context, { cut
 }
 
 async function replace(context: FaultContext, asking: Asking, cutOff: boolean, isLost: boolean): Promise<string> {
-  const { field, manifest, random, progress, signal } = context
-  const { files } = field
-  const isActive = (name: string): boolean => !field.revoked.has(name)
-  const members = field.parties
+  const { supervisor, manifest, random, progress, signal } = context
+  const { files } = supervisor
+  const isActive = (name: string): boolean => !supervisor.revoked.has(name)
+  const members = supervisor.parties
     .filter(isActive)
-    .map(name => field.actor(name))
+    .map(name => supervisor.actor(name))
     .filter(({ kind }) => kind === 'bank' || kind === 'auditor')
   const fresh = path.join(files.dir, `authority-${random.uint32()}`)
   await createAuthority('authority', fresh)
@@ -56,7 +56,7 @@ async function replace(context: FaultContext, asking: Asking, cutOff: boolean, i
   for (const { name, certificateFile } of members.filter(({ name }) => taken.renew.includes(name))) {
     await renew(asking, name, { days, out: certificateFile })
     // Nobody can pay until the member has its certificate, so its operator does not wait for it to look.
-    if (cutOff) await field.restart(name, () => {})
+    if (cutOff) await supervisor.restart(name, () => {})
   }
   for (const bank of members.filter(({ kind }) => kind === 'bank'))
     await insist(() => round(context, asking, bank, isLost), context)
@@ -72,9 +72,9 @@ async function replace(context: FaultContext, asking: Asking, cutOff: boolean, i
   return `${taken.authority} is the authority`
 }
 
-async function round({ field }: FaultContext, asking: Asking, bank: Actor, trustBatch: boolean): Promise<void> {
+async function round({ supervisor }: FaultContext, asking: Asking, bank: Actor, trustBatch: boolean): Promise<void> {
   const [batchFile, out] = [path.join(bank.folder, 'batch.json'), path.join(bank.folder, 'certificates.json')]
-  const call = bankOperator(field.files, bank)
+  const call = bankOperator(supervisor.files, bank)
   const batch = await call<Batch>('POST', '/applications', { approved: [] })
   writeBatch(batchFile, batch.network, batch)
   await certify(asking, batchFile, { out, days, trustBatch }, () => {})

@@ -1,7 +1,7 @@
 // Steps of operators and of the authority that several faults need. They go on while other faults last.
 import * as fs from 'node:fs'
 import * as path from 'node:path'
-import * as authority from '../../../../cli/authority/authority.ts'
+import * as authority from '../../../../node/authority/authority.ts'
 import { MupibError } from '../../../../proto/errors.ts'
 import { againMs, unlessBug } from '../../../load/shopper.ts'
 import { openAccounts } from '../../../network/accounts.ts'
@@ -21,12 +21,12 @@ export type Asking = Parameters<typeof authority.revoke>[0]
  * because without a quorum it waits until the faults end.
  */
 export function decide(
-  { manifest, field, progress, recorder, signal }: FaultContext,
+  { manifest, supervisor, progress, recorder, signal }: FaultContext,
   member: string,
   what: string,
   work: (asking: Asking) => Promise<string>,
 ): void {
-  const asking = { dir: field.files.dir, limitMs: patienceMs(manifest), progress: () => {} }
+  const asking = { dir: supervisor.files.dir, limitMs: patienceMs(manifest), progress: () => {} }
   // If another command of the authority got in first, this one fails with `already_running` and must be repeated.
   const ask = (): Promise<string> =>
     work(asking).catch(async (error: unknown) => {
@@ -34,7 +34,7 @@ export function decide(
       await pause(againMs, signal)
       return ask()
     })
-  field.certifying.run(member, ask).then(progress, (error: unknown) => {
+  supervisor.certifying.run(member, ask).then(progress, (error: unknown) => {
     if (signal.aborted) return
     const isBug = !(error instanceof MupibError) || error.code === 'bug'
     if (isBug) recorder.see({ type: 'bug', node: 'authority', text: String(error) })
@@ -67,17 +67,18 @@ function keepFormerKey({ folder, keyFile, configFile, logFile }: Actor, file: st
 
 /** A bank, an auditor or a vendor goes on with a new key, and with its store. */
 export async function replaceKey(context: FaultContext, asking: Asking, name: string): Promise<void> {
-  const { field, random } = context
-  const { kind, folder } = field.actor(name)
+  const { supervisor, random } = context
+  const { kind, folder } = supervisor.actor(name)
   const out = path.join(folder, `new-${random.uint32()}`)
   await authority.issue(asking, name, { role: kind === 'bank' || kind === 'vendor' ? kind : 'auditor', out, ...month })
   if (isMember(name)) await authority.admit(asking, certificateIn(out), {})
-  else await insist(() => openAccounts(field.files, [{ kind, certificateFile: certificateIn(out) }]), context)
-  await field.restart(name, () => {
+  else await insist(() => openAccounts(supervisor.files, [{ kind, certificateFile: certificateIn(out) }]), context)
+  await supervisor.restart(name, () => {
     // Clear the mark only now. Until here another fault may start the party with its old key, and that start must fail
     // fast.
-    field.revoked.delete(name)
-    if (kind === 'bank') keepFormerKey(field.actor(name), `${path.basename(out)}.json`, field.robbed.has(name))
+    supervisor.revoked.delete(name)
+    if (kind === 'bank')
+      keepFormerKey(supervisor.actor(name), `${path.basename(out)}.json`, supervisor.robbed.has(name))
     for (const file of ['key.json', 'certificate.pem']) fs.renameSync(path.join(out, file), path.join(folder, file))
   })
 }

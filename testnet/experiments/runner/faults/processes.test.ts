@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest'
+import { ActiveFaults } from './active.ts'
 import type { SharedContext } from './fault.ts'
-import { Holds } from './holds.ts'
 import { restart } from './processes.ts'
 
 test('a rolling restart stops the next process only once a validator votes again', async () => {
   const steps: string[] = []
-  const field = {
-    holds: new Holds(),
+  const supervisor = {
+    faults: new ActiveFaults(),
     validators: ['v1', 'v2'],
     restart: async (name: string) => void steps.push(`${name} restarts`),
     async untilState(name: string, states: string[]) {
@@ -15,7 +15,7 @@ test('a rolling restart stops the next process only once a validator votes again
       steps.push(`${name} votes`)
     },
   }
-  await restart({ field } as unknown as SharedContext, {
+  await restart({ supervisor } as unknown as SharedContext, {
     action: 'restart',
     nodes: ['v1', 'bank', 'v2'],
     rolling: true,

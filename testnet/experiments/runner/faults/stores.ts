@@ -2,105 +2,62 @@
 import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
-import { openLevelDatabase } from '../../../../node/common/storage/level-database.ts'
-import { openVendorHome } from '../../../../node/till/home.ts'
+import { openVendorHome } from '../../../../node/extensions/till.ts'
+import { openLevelDatabase } from '../../../../node/platform/storage/level-database.ts'
 import { VendorStore } from '../../../../node/till/store.ts'
 import type { ShownBlock } from '../../../../node/validator/monitoring/http.ts'
 import { bytesOfHex } from '../../../../proto/bytes.ts'
 import { MupibError } from '../../../../proto/errors.ts'
 import { unlessBug } from '../../../load/shopper.ts'
-import { forAll, pause } from '../../../shared/waiting.ts'
+import type { NodeState } from '../../../network/intended.ts'
+import { forAll } from '../../../shared/waiting.ts'
 import type { Seen } from '../../history.ts'
 import { disksMissing } from '../disks.ts'
-import type { Field } from '../field.ts'
 import { bringBack } from '../healing.ts'
 import { type Damage, flipBit as flipOneBit, tearTail, typesIn } from '../store-files.ts'
 import { readStore } from '../stores.ts'
+import type { Supervisor } from '../supervisor.ts'
 import {
   type Begin,
   type Begun,
   type FaultContext,
+  held,
   named,
   nothingToEnd,
-  repeating,
+  type SharedContext,
   Skipped,
   type Snapshot,
 } from './fault.ts'
-import { hold } from './processes.ts'
 
 type Found = Extract<Seen, { type: 'damage' }>['found']
 
-function needDisks({ disks }: FaultContext, nodes: readonly string[]): void {
+async function onDisks(
+  context: SharedContext,
+  nodes: readonly string[],
+  state: NodeState,
+  text: string,
+): Promise<Begun> {
   const missing = disksMissing()
   if (missing !== undefined) throw new Skipped(missing)
-  const without = nodes.filter(name => !disks.has(name))
+  const without = nodes.filter(name => !context.disks.has(name))
   if (without.length > 0)
     throw new Skipped(`${named(without)} has no disk of its own: only who is named in the file has`)
-}
-
-export const powerLoss: Begin<'powerLoss'> = async (context, { nodes }) => {
-  const { field, disks } = context
-  needDisks(context, nodes)
   // A service that is starting needs the validators. Without them, its start would keep this fault going until it times out.
-  await field.whenIdle(nodes)
-  const release = hold(context, nodes, 'kill')
-  await disks.shutDown(nodes)
-  await forAll(nodes, name => field.kill(name))
-  return {
-    nodes,
-    text: `power lost by the disks of ${named(nodes)}`,
-    end: () => forAll(nodes, name => disks.remount(name)).finally(release),
-  }
+  if (state.isDown) await context.supervisor.whenIdle(nodes)
+  return held(context, nodes, state, text)
 }
 
-export const ioError: Begin<'ioError'> = async (context, { nodes }) => {
-  const { field, disks } = context
-  needDisks(context, nodes)
-  // a file system that was shut down answers every read and write with EIO
-  await disks.shutDown(nodes)
-  return {
-    nodes,
-    text: `every read and write of ${named(nodes)} fails`,
-    end: () =>
-      forAll(nodes, async name => {
-        await field.kill(name)
-        await disks.remount(name)
-        await field.start(name)
-      }),
-  }
-}
+export const powerLoss: Begin<'powerLoss', SharedContext> = (context, { nodes }) =>
+  onDisks(context, nodes, { isDown: true, isDiskFailing: true }, `power lost by the disks of ${named(nodes)}`)
 
-export const diskFull: Begin<'diskFull'> = async (context, { nodes }) => {
-  const { field, disks } = context
-  needDisks(context, nodes)
-  for (const name of nodes) disks.fill(name)
-  return {
-    nodes,
-    text: `no space left for ${named(nodes)}`,
-    end: () =>
-      forAll(nodes, async name => {
-        disks.makeRoom(name)
-        // Restart it in any case: the process may still be exiting, and it never writes to a store again after a failed
-        // write.
-        await field.restart(name)
-      }),
-  }
-}
+export const ioError: Begin<'ioError'> = (context, { nodes }) =>
+  onDisks(context, nodes, { isDiskFailing: true }, `every read and write of ${named(nodes)} fails`)
 
-/** The longest pause between two stalls, in milliseconds. Waiting writes complete in it, and perhaps the next ones. */
-const betweenStallsMsMax = 8
+export const diskFull: Begin<'diskFull'> = (context, { nodes }) =>
+  onDisks(context, nodes, { isDiskFull: true }, `no space left for ${named(nodes)}`)
 
-export const slowDisk: Begin<'slowDisk'> = async (context, { nodes, by }) => {
-  const { disks, random, signal } = context
-  needDisks(context, nodes)
-  const stops = nodes.map(name =>
-    repeating(signal, async ended => {
-      await disks.stall(name, random.between(0, by))
-      await pause(random.between(1, betweenStallsMsMax), ended)
-    }),
-  )
-  return { nodes, text: `writes of ${named(nodes)} wait for up to ${by} ms`, end: () => forAll(stops, stop => stop()) }
-}
+export const slowDisk: Begin<'slowDisk'> = (context, { nodes, by }) =>
+  onDisks(context, nodes, { diskWaitMs: by }, `writes of ${named(nodes)} wait for up to ${by} ms`)
 
 /** How a fault's text begins if there was no file of the wanted type. */
 export const nothingDamaged = 'no such file in the store of'
@@ -114,13 +71,13 @@ async function damaged(
   nodes: readonly string[],
   work: (store: string) => Damage | undefined,
 ): Promise<Begun> {
-  const { field } = context
+  const { supervisor } = context
   const texts: string[] = []
   const started = new Map<string, Damage>()
   for (const name of nodes) {
     let damage: Damage | undefined
-    const refusal = await field.restart(name, () => {
-      damage = work(field.storeOf(name))
+    const refusal = await supervisor.restart(name, () => {
+      damage = work(supervisor.storeOf(name))
     })
     texts.push(damage ? `${name}: ${damage.text}` : `${nothingDamaged} ${name}`)
     if (damage && refusal) note(context, name, damage, 'at start', refusal.message)
@@ -147,13 +104,17 @@ const comparedMax = 256
  * Returns the height of a block that this validator serves differently from another one. Gives up at the first failed
  * request.
  */
-async function servedWrongly(field: Field, name: string): Promise<number | undefined> {
-  const witness = field.validators.find(other => other !== name && field.isRunning(other) && !field.isPaused(other))
+async function servedWrongly(supervisor: Supervisor, name: string): Promise<number | undefined> {
+  const witness = supervisor.validators.find(
+    other => other !== name && supervisor.isRunning(other) && !supervisor.isPaused(other),
+  )
   if (witness === undefined) return undefined
-  const statuses = await Promise.all([name, witness].map(at => field.status(at)))
+  const statuses = await Promise.all([name, witness].map(at => supervisor.status(at)))
   const tip = Math.min(...statuses.map(status => status?.height ?? 0))
   for (let height = tip; height > Math.max(0, tip - comparedMax); height--) {
-    const [own, other] = await Promise.all([name, witness].map(at => field.get<ShownBlock>(at, `/blocks/${height}`)))
+    const [own, other] = await Promise.all(
+      [name, witness].map(at => supervisor.get<ShownBlock>(at, `/blocks/${height}`)),
+    )
     if (!own || !other) return undefined
     // Ignore the finality proofs, which may differ between validators.
     if (!isDeepStrictEqual({ ...own, finality: '' }, { ...other, finality: '' })) return height
@@ -166,53 +127,56 @@ async function servedWrongly(field: Field, name: string): Promise<number | undef
  * on a read, or else a full check of its store decides.
  */
 async function findOut(context: FaultContext, name: string, damage: Damage): Promise<void> {
-  const { field, recorder } = context
-  const wrong = await servedWrongly(field, name)
+  const { supervisor, recorder } = context
+  const wrong = await servedWrongly(supervisor, name)
   if (wrong !== undefined) note(context, name, damage, 'served', `block ${wrong} differs`)
-  const problem = field.problem(name)
+  const problem = supervisor.problem(name)
   if (problem !== undefined) {
     note(context, name, damage, 'on read', problem)
     return
   }
-  await field.restart(name, async () => {
+  await supervisor.restart(name, async () => {
     const onBug = (text: string): void => recorder.see({ type: 'bug', node: name, text })
-    const { check, content } = await readStore(field.actor(name), onBug)
+    const { check, content } = await readStore(supervisor.actor(name), onBug)
     if (check === 'sound') return note(context, name, damage, 'harmless', 'the whole store is sound')
     note(context, name, damage, 'by check', content)
-    field.wipe(name)
+    supervisor.wipe(name)
   })
 }
 
 /** Flips a bit in each store. A validator whose store proves damaged gets an empty one when the fault ends. */
 export const flipBit: Begin<'flipBit'> = async (context, { nodes, file }) => {
-  const { field } = context
-  const isMissing = (name: string): boolean => file !== 'any' && !typesIn(field.storeOf(name)).includes(file)
+  const { supervisor } = context
+  const isMissing = (name: string): boolean => file !== 'any' && !typesIn(supervisor.storeOf(name)).includes(file)
   // If the store has no such file yet, restart the node: LevelDB turns its log into a table when it opens.
-  await forAll(nodes.filter(isMissing), name => field.restart(name))
+  await forAll(nodes.filter(isMissing), name => supervisor.restart(name))
   return damaged(context, nodes, store => flipOneBit(store, file, context.random))
 }
 
 export const tornTail: Begin<'tornTail'> = async (context, { nodes }) => {
   // Kill the node, because a graceful stop leaves nothing to lose. Its last writes are then cut off, as by a disk that
   // lied about a sync.
-  await forAll(nodes, name => context.field.kill(name))
+  await forAll(nodes, name => context.supervisor.kill(name))
   return damaged(context, nodes, store => tearTail(store, context.random))
 }
 
 /** For a stopped validator, returns a view beyond which it cannot have voted. */
-async function lastViewOf({ field }: FaultContext, name: string): Promise<number | undefined> {
-  if (!field.validators.includes(name)) return undefined
+async function lastViewOf({ supervisor }: FaultContext, name: string): Promise<number | undefined> {
+  if (!supervisor.validators.includes(name)) return undefined
   // Add one, because the stopped validator may have entered the next view before all others.
-  return ((await field.farthest())?.view ?? Number.MAX_SAFE_INTEGER - 1) + 1
+  return ((await supervisor.farthest())?.view ?? Number.MAX_SAFE_INTEGER - 1) + 1
 }
 
 /** Copies the store of a process, which is stopped for it. */
 export async function takeSnapshot(context: FaultContext, name: string): Promise<void> {
-  const { field, snapshots } = context
-  await field.restart(name, async () => {
-    const copy = path.join(field.files.dir, 'snapshots', name)
+  const { supervisor, snapshots } = context
+  await supervisor.restart(name, async () => {
+    const copy = path.join(supervisor.files.dir, 'snapshots', name)
     fs.rmSync(copy, { recursive: true, force: true })
-    fs.cpSync(field.storeOf(name), copy, { recursive: true, filter: source => path.basename(source) !== 'lost+found' })
+    fs.cpSync(supervisor.storeOf(name), copy, {
+      recursive: true,
+      filter: source => path.basename(source) !== 'lost+found',
+    })
     snapshots.set(name, { copy, view: await lastViewOf(context, name) })
   })
 }
@@ -224,13 +188,13 @@ export const copyStore: Begin<'copyStore'> = async (context, { nodes }) => {
 
 /** Starts a process with an empty store, or an old one; afterwards it rejoins, or is left as it is. */
 async function replaced(context: FaultContext, name: string, rejoin: boolean, old?: Snapshot): Promise<void> {
-  const { field, lost, recorder } = context
-  await field.restart(name, async () => {
+  const { supervisor, lost, recorder } = context
+  await supervisor.restart(name, async () => {
     const lastView = await lastViewOf(context, name)
-    field.wipe(name)
-    if (old) fs.cpSync(old.copy, field.storeOf(name), { recursive: true })
+    supervisor.wipe(name)
+    if (old) fs.cpSync(old.copy, supervisor.storeOf(name), { recursive: true })
     if (lastView !== undefined) recorder.see({ type: 'replaced', node: name, keptView: old?.view ?? 0, lastView })
-    if (!rejoin || field.files.vendors.some(till => till.name === name)) lost.add(name)
+    if (!rejoin || supervisor.files.vendors.some(till => till.name === name)) lost.add(name)
   })
 }
 
@@ -260,11 +224,11 @@ async function dropTransfers(folder: string): Promise<void> {
   }
 }
 
-export const hideTransfers: Begin<'hideTransfers'> = async ({ field }) => {
+export const hideTransfers: Begin<'hideTransfers'> = async ({ supervisor }) => {
   const nodes: string[] = []
   // another fault may have broken a till's disk
-  await forAll(field.files.vendors, ({ name, folder }) =>
-    field.restart(name, () => dropTransfers(folder).then(() => nodes.push(name), unlessBug)),
+  await forAll(supervisor.files.vendors, ({ name, folder }) =>
+    supervisor.restart(name, () => dropTransfers(folder).then(() => nodes.push(name), unlessBug)),
   )
   if (nodes.length === 0) throw new Skipped("no till's store can be written")
   return { nodes, text: `transfers hidden by ${named(nodes)}`, end: nothingToEnd }

@@ -1,32 +1,32 @@
 // A takeover that overlaps a kill or a pause of the same party.
 import { expect, test, vi } from 'vitest'
+import { ActiveFaults } from './active.ts'
 import { beginTakeover } from './begin-takeover.ts'
-import { Holds } from './holds.ts'
 import { kill, pause } from './processes.ts'
 
 vi.mock('../../../network/control.ts', () => ({ stopActor: vi.fn() }))
 vi.mock('../../../network/start-process.ts', () => ({ startProcess: vi.fn() }))
 vi.mock('../../../postgres/standbys.ts', () => ({ addSecondMachine: vi.fn(), asStandby: {}, untilOwner: vi.fn() }))
 
-/** A field of one process, which starts and resumes it under the same conditions as the real one. */
-function fieldOfOne() {
-  const start = (name: string) => field.holds.whenFree(name, async () => (field.state = 'running'))
-  const field = {
+/** A supervisor of one process, which starts and resumes it under the same conditions as the real one. */
+function supervisorOfOne() {
+  const start = (name: string) => supervisor.faults.whenFree(name, async () => (supervisor.state = 'running'))
+  const supervisor = {
     state: 'running',
-    holds: new Holds(),
+    faults: new ActiveFaults(),
     actor() {},
     launchAs() {},
     start,
     restart: start,
-    kill: async () => (field.state = 'down'),
+    kill: async () => (supervisor.state = 'down'),
     async pause() {
-      if (field.state === 'running') field.state = 'paused'
+      if (supervisor.state === 'running') supervisor.state = 'paused'
     },
     async resume(name: string) {
-      if (field.state === 'paused' && !field.holds.has(name)) field.state = 'running'
+      if (supervisor.state === 'paused' && !supervisor.faults.holds(name)) supervisor.state = 'running'
     },
   }
-  return field
+  return supervisor
 }
 
 test.for([
@@ -36,14 +36,14 @@ test.for([
   ['pause', 'pause'],
 ] as const)('a takeover by %s and a %s keep the owner away until the last of them ends', async ([by, other]) => {
   for (const isTakeoverLast of [true, false]) {
-    const field = fieldOfOne()
-    const endTakeover = await beginTakeover(field as never, 'bank', by)
-    const { end } = await { kill, pause }[other]({ field } as never, { nodes: ['bank'] } as never)
+    const supervisor = supervisorOfOne()
+    const endTakeover = await beginTakeover({ supervisor } as never, 'bank', by)
+    const { end } = await { kill, pause }[other]({ supervisor } as never, { nodes: ['bank'] } as never)
     const [first, last] = isTakeoverLast ? [end, endTakeover] : [endTakeover, end]
     const ending = first()
     await new Promise(setImmediate)
-    expect(field.state).not.toBe('running')
+    expect(supervisor.state).not.toBe('running')
     await Promise.all([ending, last()])
-    expect(field.state).toBe('running')
+    expect(supervisor.state).toBe('running')
   }
 })

@@ -10,9 +10,9 @@ export async function openPostgres({ faults }: Manifest): Promise<{ url: string;
   return PostgresServer.open()
 }
 
-export const takeover: Begin<'takeover'> = async ({ field }, { nodes, by }) => {
+export const takeover: Begin<'takeover'> = async (context, { nodes, by }) => {
   const { beginTakeover } = await import('./begin-takeover.ts')
-  const ends = await Promise.all(nodes.map(name => beginTakeover(field, name, by)))
+  const ends = await Promise.all(nodes.map(name => beginTakeover(context, name, by)))
   const text = `${named(nodes)} ${by === 'kill' ? 'killed' : 'paused'}, and a standby takes over`
   return { nodes, text, end: () => forAll(ends, end => end()) }
 }

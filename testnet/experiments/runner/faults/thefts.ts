@@ -4,14 +4,14 @@ import type { FrozenTransfer } from '../../../../node/auditor/recovery/frozen-tr
 import { sumOf } from '../../../../node/auditor/reports/audit.ts'
 import type { AccountJson, BooksJson, PublicationJson, StatementRowJson } from '../../../../node/bank/api/json.ts'
 import { openBankHome } from '../../../../node/bank/home.ts'
-import { readCertificateFile } from '../../../../node/common/party/party-home.ts'
-import { following } from '../../../../node/common/runtime/deadline.ts'
-import { groupBy } from '../../../../node/common/runtime/lists.ts'
-import { atMost } from '../../../../node/common/runtime/timers.ts'
+import { readCertificateFile } from '../../../../node/party/party-home.ts'
+import { following } from '../../../../node/platform/runtime/deadline.ts'
+import { groupBy } from '../../../../node/platform/runtime/lists.ts'
+import { atMost } from '../../../../node/platform/runtime/timers.ts'
 import { MupibError } from '../../../../proto/errors.ts'
 import { Accomplice } from '../../../load/accomplice.ts'
 import { Baiter } from '../../../load/baiter.ts'
-import { type Operator, statementAt } from '../../../load/market.ts'
+import { type Operator, statementAt } from '../../../load/network-client.ts'
 import { editConfig } from '../../../network/folders.ts'
 import { jsonLines } from '../../../network/logs.ts'
 import { pause } from '../../../shared/waiting.ts'
@@ -28,9 +28,13 @@ import { decide, insist, patienceMs, replaceKey } from './operators.ts'
  * The accomplice tries to collect its money, and the auditor's operator cancels the transfers that the theft has
  * frozen.
  */
-async function cancelFrozen({ market, recorder }: FaultContext, name: string, accomplice: Accomplice): Promise<void> {
-  const paid = await accomplice.collect(market, name)
-  const auditor = market.auditors.get(name)!
+async function cancelFrozen(
+  { networkClient, recorder }: FaultContext,
+  name: string,
+  accomplice: Accomplice,
+): Promise<void> {
+  const paid = await accomplice.collect(networkClient, name)
+  const auditor = networkClient.auditors.get(name)!
   const listed = await auditor<Omit<FrozenTransfer, 'amount' | 'received'>[]>('GET', '/frozen')
   // Other frozen transfers are paid later, once the books show that their vendors have delivered.
   const frozen = listed.filter(({ isBooked, vendor }) => isBooked || vendor === Accomplice.vendor)
@@ -59,8 +63,8 @@ async function undoTheft(bank: Operator, name: string, accounts: readonly Accoun
 }
 
 /** Finds the bank's own publications that were undecided when it lost its store, and has it recover again with them. */
-async function raiseUpTo({ field }: FaultContext, bank: Operator, member: string): Promise<void> {
-  const { folder, logFile, configFile } = field.actor(member)
+async function raiseUpTo({ supervisor }: FaultContext, bank: Operator, member: string): Promise<void> {
+  const { folder, logFile, configFile } = supervisor.actor(member)
   const logged = new Set(jsonLines<{ digest?: string }>(logFile).map(({ digest }) => digest))
   const isOwn = async (number: number): Promise<boolean> => {
     const listed = await bank<PublicationJson[]>('GET', `/publications?before=${number + 1}`)
@@ -77,24 +81,24 @@ async function raiseUpTo({ field }: FaultContext, bank: Operator, member: string
   editConfig<{ formerKeys: object[] }>(configFile, ({ formerKeys }) => ({
     formerKeys: formerKeys.with(-1, { ...formerKeys.at(-1), upTo }),
   }))
-  await field.restart(member)
+  await supervisor.restart(member)
 }
 
 const withoutSpending = { options: ['--recover', '--no-spending'] }
 
 /** The operator goes through all statements while nobody can spend, and then starts the bank as usual. */
 async function putBooksRight(context: FaultContext, member: string): Promise<void> {
-  const { field, market } = context
-  const bank = market.banks.get(member)!
+  const { supervisor, networkClient } = context
+  const bank = networkClient.banks.get(member)!
   await insist(async () => {
     // another fault may have changed how it starts
-    field.launchAs(member, withoutSpending)
+    supervisor.launchAs(member, withoutSpending)
     await bringBack(context, member)
     await raiseUpTo(context, bank, member)
     const { accounts } = await bank<{ accounts: AccountJson[] }>('GET', '/accounts')
     await Promise.all([...groupBy(accounts, ({ name }) => name)].map(([name, own]) => undoTheft(bank, name, own)))
   }, context)
-  await field.restart(member, () => field.launchAs(member, undefined))
+  await supervisor.restart(member, () => supervisor.launchAs(member, undefined))
 }
 
 /**
@@ -102,16 +106,16 @@ async function putBooksRight(context: FaultContext, member: string): Promise<voi
  * retry, so their tokens could not be counted.
  */
 function lie(context: FaultContext, theft: Pick<Imposture, 'owner' | 'lies' | 'random' | 'signal'>): Promise<void> {
-  const { field, purchases, recorder, manifest } = context
-  const { banks, auditors, vendors } = field.files
-  const others = [...banks, ...auditors, ...vendors, ...clientsOf(field)].filter(
+  const { supervisor, purchases, recorder, manifest } = context
+  const { banks, auditors, vendors } = supervisor.files
+  const others = [...banks, ...auditors, ...vendors, ...clientsOf(supervisor)].filter(
     ({ name }) => name !== theft.owner.name,
   )
   const victims = new Map([
     ...purchases.honest.map(({ home, name }) => [home.fingerprint, name] as const),
     ...others.map(one => [readCertificateFile(one.certificateFile).facts.fingerprint, one.name] as const),
   ])
-  field.lastSteps.push(async () => {
+  supervisor.lastSteps.push(async () => {
     const recovered = Promise.all(purchases.honest.map(user => user.recoverFromTheft()))
     if (!(await atMost(patienceMs(manifest), recovered)))
       throw new MupibError('timeout', 'wallets still wait for the tokens that a thief has held up; lower paymentTime')
@@ -121,22 +125,22 @@ function lie(context: FaultContext, theft: Pick<Imposture, 'owner' | 'lies' | 'r
 
 export const stealKey: Begin<'stealKey'> = async (context, fault) => {
   const { member, tricks, accomplice: hasAccomplice, bait, lies, lingers } = fault
-  const { field, purchases, random, recorder, signal } = context
-  if (field.robbed.has(member)) throw new Skipped(`the stolen key of ${member} is not replaced yet`)
+  const { supervisor, purchases, random, recorder, signal } = context
+  if (supervisor.robbed.has(member)) throw new Skipped(`the stolen key of ${member} is not replaced yet`)
   const [revoked, left] = [following(signal), following(signal)]
   const onRecord = (record: string): void => recorder.see({ type: 'stolen', record })
-  const owner = field.actor(member)
+  const owner = supervisor.actor(member)
   const isBank = owner.kind === 'bank'
   const isDefrauded = isBank && tricks.length > 0
-  const accomplice = hasAccomplice && !isBank ? await Accomplice.create(field.files) : undefined
-  if (accomplice) field.lastSteps.push(() => cancelFrozen(context, member, accomplice))
+  const accomplice = hasAccomplice && !isBank ? await Accomplice.create(supervisor.files) : undefined
+  if (accomplice) supervisor.lastSteps.push(() => cancelFrozen(context, member, accomplice))
   const openUser = () => purchases.addCheat('baiter', member)
-  const baiter = bait && !isBank ? new Baiter(context.market, openUser) : undefined
-  if (baiter) field.lastSteps.push(async () => recorder.see({ type: 'bait', ...(await baiter.spend()) }))
+  const baiter = bait && !isBank ? new Baiter(context.networkClient, openUser) : undefined
+  if (baiter) supervisor.lastSteps.push(async () => recorder.see({ type: 'bait', ...(await baiter.spend()) }))
   const theft = { owner, users: purchases.honest, tricks, accomplice, baiter, random, onRecord }
-  field.robbed.add(member)
+  supervisor.robbed.add(member)
   const noteBug = (error: unknown): void => recorder.see({ type: 'bug', node: 'thief', text: String(error) })
-  const using = useStolenKey(context.market, { ...theft, signal: revoked.signal }).catch(noteBug)
+  const using = useStolenKey(context.networkClient, { ...theft, signal: revoked.signal }).catch(noteBug)
   const lying = lies.length > 0 ? lie(context, { owner, lies, random, signal: left.signal }).catch(noteBug) : undefined
   // an auditor may not notice a thief's transfers or answers by itself
   const mustRecover = isDefrauded || baiter !== undefined || lying !== undefined
@@ -144,18 +148,18 @@ export const stealKey: Begin<'stealKey'> = async (context, fault) => {
     await revoke(context, { action: 'revoke', member })
     decide(context, member, 'admission', async asking => {
       revoked.abort()
-      field.giveUpStart(member)
+      supervisor.giveUpStart(member)
       if (lingers === undefined) left.abort()
       await using
-      if (mustRecover) field.launchAs(member, isDefrauded ? withoutSpending : { options: ['--recover'] })
+      if (mustRecover) supervisor.launchAs(member, isDefrauded ? withoutSpending : { options: ['--recover'] })
       await replaceKey(context, asking, member)
       if (lingers !== undefined) await pause(lingers, signal)
       left.abort()
       await lying
       if (isDefrauded) await putBooksRight(context, member)
-      field.robbed.delete(member)
+      supervisor.robbed.delete(member)
       await bringBack(context, member)
-      if (mustRecover && field.pid(member) !== undefined) field.launchAs(member, undefined)
+      if (mustRecover && supervisor.pid(member) !== undefined) supervisor.launchAs(member, undefined)
       return `${member} has another key`
     })
   }

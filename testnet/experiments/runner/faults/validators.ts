@@ -11,24 +11,24 @@ import { decide, insist, patienceMs } from './operators.ts'
 const restoreAttempts = 10
 
 const charter = (context: FaultContext, wanted: WantedEpoch): Promise<void> => {
-  const { field, manifest, progress, signal } = context
+  const { supervisor, manifest, progress, signal } = context
   const options = { limitMs: patienceMs(manifest), progress, signal }
-  return insist(async () => void (await charterNetwork(field.files, wanted, options)), context)
+  return insist(async () => void (await charterNetwork(supervisor.files, wanted, options)), context)
 }
 
 /** Makes standbys of all nodes that a fault will add, and starts them. A change then takes only its own charter. */
 export async function startStandbys(context: FaultContext): Promise<void> {
-  const { manifest, field, recorder } = context
+  const { manifest, supervisor, recorder } = context
   if (changesOf(manifest).length === 0) return
   const [validators, standbys] = [foundersOf(manifest), addedIn(manifest)]
   recorder.see({ type: 'epoch', epoch: 0, height: 0, validators }, 0)
   if (standbys.length === 0) return
   await charter(context, { validators, standbys, rules: manifest.network.rules })
-  await Promise.all(standbys.map(name => field.standBy(name)))
+  await Promise.all(standbys.map(name => supervisor.standBy(name)))
 }
 
 export const changeValidators: Begin<'changeValidators'> = async (context, change) => {
-  const { manifest, field, lost } = context
+  const { manifest, supervisor, lost } = context
   const { add, remove, rules } = change
   const all = changesOf(manifest)
   const changes = all.slice(0, all.indexOf(change as Change) + 1)
@@ -37,7 +37,7 @@ export const changeValidators: Begin<'changeValidators'> = async (context, chang
   decide(context, 'validators', 'change', async () => {
     const wanted = changes.findLast(one => one.rules !== undefined)?.rules ?? manifest.network.rules
     await charter(context, { validators, standbys, rules: wanted })
-    for (const name of remove) for (const set of [field.retired, lost]) set.add(name)
+    for (const name of remove) for (const set of [supervisor.retired, lost]) set.add(name)
     return `the validators are ${named(validators)}`
   })
   const parts = [
@@ -49,10 +49,14 @@ export const changeValidators: Begin<'changeValidators'> = async (context, chang
 }
 
 /** Stops a node, runs `work` on its store, and restarts the node even if the work fails. */
-async function whileStopped({ field }: FaultContext, name: string, work: (configFile: string) => Promise<unknown>) {
+async function whileStopped(
+  { supervisor }: FaultContext,
+  name: string,
+  work: (configFile: string) => Promise<unknown>,
+) {
   let failure: unknown
-  await field.restart(name, () =>
-    work(field.actor(name).configFile).catch((error: unknown) => {
+  await supervisor.restart(name, () =>
+    work(supervisor.actor(name).configFile).catch((error: unknown) => {
       failure = error
     }),
   )
@@ -66,9 +70,9 @@ export const prune: Begin<'prune'> = async (context, { nodes, keep: keepMs }) =>
 
 /** A store refuses a snapshot that ends below its own tip, so the node stays stopped until the source has caught up. */
 export const restore: Begin<'restore'> = async (context, { nodes, from, keep: keepMs }) => {
-  const { field, random, signal } = context
+  const { supervisor, random, signal } = context
   const copy = async (configFile: string): Promise<void> => {
-    const folder = path.join(field.files.dir, 'snapshots', `${from}-${random.uint32()}`)
+    const folder = path.join(supervisor.files.dir, 'snapshots', `${from}-${random.uint32()}`)
     await whileStopped(context, from, file => snapshotNode(file, folder, { keepMs }))
     await restoreNode(configFile, folder)
   }

@@ -3,20 +3,20 @@
 import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { restoreWallet } from '../../../../cli/wallet/operations.ts'
-import { unlessAborted } from '../../../../node/common/runtime/interrupt.ts'
-import { atMost } from '../../../../node/common/runtime/timers.ts'
-import { copyStore } from '../../../../node/common/storage/level-database.ts'
+import { FullWallet } from '../../../../node/extensions/wallet.ts'
+import { unlessAborted } from '../../../../node/platform/runtime/interrupt.ts'
+import { atMost } from '../../../../node/platform/runtime/timers.ts'
+import { copyStore } from '../../../../node/platform/storage/level-database.ts'
 import { byAge, tokenName } from '../../../../node/wallet/rules.ts'
 import type { WalletStore } from '../../../../node/wallet/store.ts'
-import { WalletCore } from '../../../../node/wallet/wallet.ts'
 import { bytesOfHex } from '../../../../proto/bytes.ts'
 import { MupibError } from '../../../../proto/errors.ts'
-import { statementAt } from '../../../load/market.ts'
+import { statementAt } from '../../../load/network-client.ts'
 import { unlessBug } from '../../../load/shopper.ts'
 import type { WalletShopper } from '../../../load/wallet-shopper.ts'
 import type { SeededRandom } from '../../../shared/random.ts'
-import { pause } from '../../../shared/waiting.ts'
-import { type Begin, nothingToEnd, repeating } from './fault.ts'
+import { pause, repeating } from '../../../shared/waiting.ts'
+import { type Begin, nothingToEnd } from './fault.ts'
 
 export const restartWallets: Begin<'restartWallets'> = async ({ purchases: { honest } }) => {
   await Promise.all(honest.map(user => user.restart()))
@@ -67,14 +67,19 @@ export const failWallets: Begin<'failWallets'> = async ({ purchases: { honest },
 }
 
 /** Honest users make backups. When the fault ends they lose their wallets, and go on from those. */
-export const restoreWallets: Begin<'restoreWallets'> = async ({ purchases: { honest }, field, recorder, random }) => {
+export const restoreWallets: Begin<'restoreWallets'> = async ({
+  purchases: { honest },
+  supervisor,
+  recorder,
+  random,
+}) => {
   const ending = `-${random.uint32()}.json`
-  const fileOf = ({ name }: WalletShopper): string => path.join(field.files.dir, name + ending)
+  const fileOf = ({ name }: WalletShopper): string => path.join(supervisor.files.dir, name + ending)
   await Promise.all(honest.map(user => user.backUp(fileOf(user))))
   const restore = async (user: WalletShopper): Promise<void> => {
     await user.restart(folder => {
       fs.rmSync(folder, { recursive: true })
-      return restoreWallet(fileOf(user), folder, field.files.dir, undefined)
+      return restoreWallet(fileOf(user), folder, supervisor.files.dir, undefined)
     })
     user.checkRestored().catch(error => recorder.see({ type: 'bug', node: user.name, text: String(error) }))
   }
@@ -86,7 +91,7 @@ export const restoreWallets: Begin<'restoreWallets'> = async ({ purchases: { hon
  * Copies the wallets of honest users. When the fault ends, each copy whose next token has been used meanwhile is asked
  * to pay, and must refuse. The run continues with the originals, because a copy can pay again only after ten minutes.
  */
-export const oldWallet: Begin<'oldWallet'> = async ({ purchases, field, recorder, random }) => {
+export const oldWallet: Begin<'oldWallet'> = async ({ purchases, supervisor, recorder, random }) => {
   const honestUsers = purchases.honest
   const wallets = honestUsers.map(({ wallet }) => wallet)
   const ending = `.copy-${random.uint32()}`
@@ -94,12 +99,17 @@ export const oldWallet: Begin<'oldWallet'> = async ({ purchases, field, recorder
   // Sometimes return a token now. The load returns tokens only after payments, so no copy would otherwise miss only a
   // return.
   const returning = honestUsers.length > 0 && random.fraction() < 0.3 && random.pick(honestUsers).giveBack()
-  const tryCopy = async ({ home, state, tokenValue }: WalletCore): Promise<void> => {
-    const copy = await WalletCore.open({ home: { ...home, store: home.store + ending } })
+  const tryCopy = async ({ home, state, tokenValue }: FullWallet): Promise<void> => {
+    const copy = await FullWallet.open({ home: { ...home, store: home.store + ending } })
     try {
       const [next] = copy.state.tokensIn('free').sort(byAge)
       if (!next || state.tokens.has(tokenName(next))) return
-      await copy.pay({ vendor: field.files.vendors[0]!.name, item: 'product', price: tokenValue, deadlineMs: 1_000 })
+      await copy.pay({
+        vendor: supervisor.files.vendors[0]!.name,
+        item: 'product',
+        price: tokenValue,
+        deadlineMs: 1_000,
+      })
       recorder.see({ type: 'bug', node: home.name, text: 'an old copy of its wallet pays with a token that is gone' })
     } finally {
       await copy.close()
@@ -120,15 +130,20 @@ export const oldWallet: Begin<'oldWallet'> = async ({ purchases, field, recorder
  * The operator debits what honest users have at their banks, so that their orders are refused, and deposits it again when
  * the fault ends. A call that fails is not repeated: the rules have to hold with any balance.
  */
-export const emptyAccounts: Begin<'emptyAccounts'> = async ({ field, purchases: { honest }, market, random }) => {
+export const emptyAccounts: Begin<'emptyAccounts'> = async ({
+  supervisor,
+  purchases: { honest },
+  networkClient,
+  random,
+}) => {
   const empty = async ({ key: account, wallet }: WalletShopper) => {
-    const bank = market.banks.get(wallet.home.own.bank)!
+    const bank = networkClient.banks.get(wallet.home.own.bank)!
     const { balance } = (await statementAt(bank, account)).account
     const cash = { account, amount: balance, reference: `emptied ${random.uint32()}` }
     const refill = async (): Promise<void> => void (await bank('POST', '/deposits', cash).catch(unlessBug))
     // Deposit again at the end of the run, in case the bank is down when the fault ends. It books each reference only
     // once.
-    field.lastSteps.push(refill)
+    supervisor.lastSteps.push(refill)
     await bank('POST', '/debits', cash)
     return refill
   }

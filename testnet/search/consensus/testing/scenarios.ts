@@ -8,10 +8,10 @@ import { type Genesis, genesisHash } from '../../../../proto/genesis.ts'
 import type { SignedRecord } from '../../../../proto/records.ts'
 import { injectedOf } from '../../../network/byzantine/injected.ts'
 import { Scheduler } from '../../../simulated/scheduler.ts'
-import { Charters } from '../charters.ts'
 import { Links } from '../links.ts'
 import { Bank, banks, genesisOf } from '../network.ts'
-import { peersOf } from '../peers.ts'
+import { peersOf } from '../schedule.ts'
+import { Charters } from '../succession.ts'
 import { Validator, type World } from '../validator.ts'
 import { viewText, Words } from '../words.ts'
 
@@ -51,7 +51,7 @@ class Stage implements World {
     this.#liar = liar
     this.validators = Array.from({ length: count + option('newcomers', 0) }, (_, index) => {
       const injected = String(index) === liar ? injectedOf(adversaryNamed(adversary), 1, new Set()) : undefined
-      return new Validator(this, index, { index, injected })
+      return new Validator(this, index, { index, injected, isAdversary: injected !== undefined })
     })
     this.links = new Links(this.scheduler, this.validators, {
       delayMs: option('latency', 10),
@@ -149,7 +149,7 @@ const commands: Readonly<Record<string, Command>> = {
       if (validator.replica && (to?.includes(validator.index) ?? true))
         for (const name of names) {
           const { bytes } = stage.record(name)
-          stage.scheduler.after(0, validator.life, () => validator.take(bytes, false))
+          stage.scheduler.after(0, validator.incarnation, () => validator.take(bytes, false))
         }
   },
   /**

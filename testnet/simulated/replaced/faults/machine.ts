@@ -17,10 +17,10 @@ const overtakingMax = 3
  */
 export function endBetweenSteps(pid: number, steps: number): void {
   const victim = processTable().get(pid)
-  victim?.life.onEnd(() => victim.end(null, 'SIGKILL'))
+  victim?.incarnation.onEnd(() => victim.end(null, 'SIGKILL'))
   const random = currentRandom()!
-  if (random.chance(0.5)) victim?.life.endAfter(steps)
-  else victim?.life.endAfterOvertaking(random.below(overtakingMax))
+  if (random.chance(0.5)) victim?.incarnation.endAfter(steps)
+  else victim?.incarnation.endAfterOvertaking(random.below(overtakingMax))
 }
 
 export function needLimits(): void {

@@ -16,7 +16,7 @@ sentMessages.subscribe(sent => {
   totals[kind].bytes += to.length * bytes
 })
 
-export function countTraffic(_field: unknown, ending: AbortSignal, onEnd: (traffic: Traffic) => void): void {
+export function countTraffic(_supervisor: unknown, ending: AbortSignal, onEnd: (traffic: Traffic) => void): void {
   const totals = {}
   counting().totals = totals
   ending.addEventListener('abort', () => onEnd(structuredClone(totals)), { once: true })

@@ -1,0 +1,84 @@
+import { request as forward } from 'node:http'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
+import { headerNames } from '../../../../proto/x402/headers.ts'
+import { Counterparties } from '../../../wallet/counterparties.ts'
+import { hasNginx, startNginx } from '../seller/testing/nginx.ts'
+import { publicWallet } from './open-wallet.ts'
+import { Market } from './testing/market.ts'
+
+const priceInPath = { '/*': request => request.url.slice(1) }
+
+async function open(market: Market) {
+  const core = await market.world.openWallet(market.folder)
+  return { core, pay: publicWallet(core).fetch({ maxPrice: 10_000, topUp: 12_000 }) }
+}
+
+/** Starts a gateway that replaces the next answers to payments by its own, with the statuses in the list. */
+const gateway = (market: Market, statuses: number[]) =>
+  market.listen((request, response) => {
+    const { url, headers } = request
+    forward(market.url + url, { headers }, answer => {
+      const status = headers[headerNames.signature] && statuses.shift()
+      if (!status) return void answer.pipe(response.writeHead(answer.statusCode!, answer.headers))
+      answer.resume()
+      response.writeHead(status).end(`gateway ${status}`)
+    }).end()
+  })
+
+describe('an error without our header', () => {
+  it('is repeated with the same payment, whatever 5xx it is', async () => {
+    const market = await Market.start()
+    const statuses: number[] = []
+    const [{ pay }, url] = await Promise.all([open(market), gateway(market, statuses)])
+    for (const [at, status] of [500, 520, 524].entries()) {
+      statuses.push(status)
+      expect(await (await pay(url)).text()).toBe(`answer ${at + 1}`)
+    }
+    statuses.push(520, 520, 520)
+    const { code, fields } = await pay(url).catch(error => error)
+    expect(code).toBe('unreachable')
+    expect(await (await pay(url, { idempotencyKey: fields.idempotencyKey })).text()).toBe('answer 4')
+    expect(market.charged).toHaveLength(4)
+  })
+
+  it("is the caller's response if the repeat says that the call was not charged", async () => {
+    const market = await Market.start()
+    market.handler = (_, response) => void response.writeHead(500).end()
+    const response = await (await open(market)).pay(await gateway(market, [503, 520]))
+    expect([response.status, await response.text(), market.runs, market.charged]).toEqual([503, 'gateway 503', 1, []])
+  })
+
+  it('is header_too_large if it is 431, but a 400 to a short header is a response', async () => {
+    const market = await Market.start()
+    market.handler = (_, response) => void response.writeHead(500).end()
+    const [{ pay }, url] = await Promise.all([open(market), gateway(market, [400, 431, 431])])
+    expect((await pay(url)).status).toBe(400)
+    await expect(pay(url)).rejects.toMatchObject({ code: 'header_too_large' })
+  })
+})
+
+describe.skipIf(!hasNginx)('behind nginx with its default limits', () => {
+  async function behindNginx(market: Market) {
+    const nginx = await startNginx(`location / { proxy_pass ${market.url}; }`)
+    onTestFinished(nginx.close)
+    return nginx.url
+  }
+
+  it('the wallet makes change to pay a high price', async () => {
+    const market = await Market.start(priceInPath, 100_000, true)
+    const [{ pay }, url] = await Promise.all([open(market), behindNginx(market)])
+    for (const price of [2, 999, 1_999, 8_191]) expect((await pay(`${url}/${price}`)).status).toBe(200)
+    expect(market.charged).toEqual([2, 999, 1_999, 8_191])
+  })
+
+  it('a header that no change can shorten is still sent, and its refusal has a code', async () => {
+    const market = await Market.start(priceInPath, 300)
+    const [{ pay, core }, url] = await Promise.all([open(market), behindNginx(market)])
+    const hint = expect.stringContaining('large_client_header_buffers')
+    await expect(pay(`${url}/80`)).rejects.toMatchObject({ code: 'header_too_large', hint })
+    const toBank = vi.spyOn(Counterparties.prototype, 'bank')
+    onTestFinished(() => toBank.mockRestore())
+    expect((await pay(`${market.url}/80`)).status).toBe(200)
+    expect([market.charged, core.balance().pledged, toBank.mock.calls]).toEqual([[80], 80, []])
+  })
+})

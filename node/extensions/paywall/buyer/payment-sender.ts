@@ -1,0 +1,125 @@
+// Sends a request with its payment until the server reports what became of that payment. While the result is unknown,
+// the wallet repeats the same header and signs nothing new (U11).
+import { randomUUID } from 'node:crypto'
+import { MupibError } from '../../../../proto/errors.ts'
+import { shortHeaderBytes } from '../../../../proto/x402/payload.ts'
+import { createBackoff } from '../../../platform/runtime/backoff.ts'
+import type { WriteOp } from '../../../platform/storage/database.ts'
+import type { PaymentEntry } from '../../../wallet/entries.ts'
+import { isPaid } from '../../../wallet/rules.ts'
+import type { FullWallet } from '../../wallet.ts'
+import { discard, isUsedUp, type PaidAnswer, pendingError, reportOn, tokensHint } from './paid-answer.ts'
+import { keyDigest, type RepeatableRequest } from './repeatable-request.ts'
+import type { KeyedCall } from './stored-calls.ts'
+
+/** How often a payment is sent while no report comes. */
+const attemptsMax = 3
+
+/** A gateway, or a paywall that is stopping, gives these statuses whether or not the payment was taken. */
+const isTransient = (status: number): boolean => status === 429 || status >= 500
+
+/** A proxy refuses a header that is too long with 431, or like nginx with 400. */
+const mayRefuseHeader = (status: number, { header }: KeyedCall): boolean =>
+  status === 431 || (status === 400 && header.length > shortHeaderBytes)
+
+/** Throws `unreachable`, `payment_pending`, `header_too_large`, or the signal's reason. */
+export async function sendPayment(
+  wallet: FullWallet,
+  request: RepeatableRequest,
+  call: KeyedCall,
+  withReceipt?: readonly WriteOp[],
+): Promise<PaidAnswer> {
+  const backoff = createBackoff({ firstMs: 250, capMs: 2_000 })
+  const signal = request.signal ?? new AbortController().signal
+  // The first error response without a report. A gateway may have made it, or a handler behind the middleware of the x402
+  // packages, which adds no header to a failure. Only a repeat can tell.
+  let doubtful: Response | undefined
+  let failures = 0
+  let refusals = 0
+  const countFailure = async (error: MupibError): Promise<undefined> => {
+    if (error?.code !== 'unreachable') throw error
+    if (++failures === attemptsMax) throw await undecided(wallet, request, call, error)
+  }
+  try {
+    for (; ; await backoff.pause(signal)) {
+      const answer = await sendOnce(wallet, request, call, withReceipt).catch(countFailure)
+      if (!answer) continue
+      const { response, report, entry } = answer
+      const { status } = response
+      if (report?.errorReason === 'settlement_pending') {
+        await discard(response)
+        if (Date.now() > entry.payment.details.deadline)
+          throw await undecided(wallet, request, call, pendingError(entry))
+      } else if (!report && (isTransient(status) || mayRefuseHeader(status, call))) {
+        if (doubtful) await discard(response)
+        doubtful ??= response
+        if (isTransient(status)) await countFailure(noReportError(request, status))
+        else if (++refusals === 2) throw headerError(request, call, answer)
+      } else if (doubtful && isUsedUp(answer) && !isPaid(entry.state)) {
+        const first = { response: doubtful, entry, report: undefined }
+        // The caller gets the first response, so the repeat's is the one to discard.
+        doubtful = response
+        return first
+      } else return answer
+    }
+  } finally {
+    await discard(doubtful)
+  }
+}
+
+/** Sends the payment, and stores the statements that come back. */
+async function sendOnce(
+  wallet: FullWallet,
+  request: RepeatableRequest,
+  call: KeyedCall,
+  withReceipt?: readonly WriteOp[],
+): Promise<PaidAnswer> {
+  const { state, calls } = wallet
+  wallet.checkOpen()
+  const response = await request.sendPaid(call.url, call.header)
+  wallet.checkOpen()
+  await state.written()
+  const stored = state.entry(call.entry) as PaymentEntry
+  const report = reportOn(stored, response)
+  const entry = report?.extra ? await calls.storeReply(stored, report.extra, withReceipt) : stored
+  if (entry.state === 'open' && !response.ok) state.noteUnspent(entry.payment.tokens)
+  // A caller that has aborted during those writes could no longer read the body.
+  request.signal?.throwIfAborted()
+  return { response, report, entry }
+}
+
+/**
+ * Returns the error for a call that may be charged although it has brought no response. If the call has no idempotency
+ * key, it gets one now, so that the caller can still fetch what it pays for.
+ */
+async function undecided(
+  { state, storedCalls }: FullWallet,
+  request: RepeatableRequest,
+  call: KeyedCall,
+  cause: MupibError,
+): Promise<MupibError> {
+  if (request.attempt)
+    return new MupibError(cause.code, cause.message, {
+      ...cause.fields,
+      hint: 'the call may be charged; repeat the same command, and it is paid only once',
+      cause,
+    })
+  const idempotencyKey = request.idempotencyKey ?? randomUUID()
+  if (request.idempotencyKey === undefined)
+    await state.store.write([storedCalls.putKeyedCall(keyDigest(idempotencyKey), call)])
+  const hint = `the call may be charged; repeat it with the idempotency key ${idempotencyKey}, and it is paid only once`
+  return new MupibError(cause.code, cause.message, { ...cause.fields, hint, idempotencyKey, cause })
+}
+
+const noReportError = ({ origin }: RepeatableRequest, status: number): MupibError =>
+  new MupibError('unreachable', `${origin} answers ${status}, and says nothing of the payment`)
+
+function headerError(
+  { origin }: RepeatableRequest,
+  { header }: KeyedCall,
+  { response, entry }: PaidAnswer,
+): MupibError {
+  const message = `${origin} answers ${response.status} to a payment whose header has ${header.length} bytes`
+  const hint = `ask ${entry.vendor.name} to allow headers of 16 kB (large_client_header_buffers in nginx); ${tokensHint(entry)}`
+  return new MupibError('header_too_large', message, { hint, payment: entry.digest, bytes: header.length })
+}

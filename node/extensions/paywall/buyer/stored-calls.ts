@@ -1,0 +1,75 @@
+// What a wallet stores about its HTTP calls, so that a repeated request gets the payment of the first.
+// U11 An idempotency key has one payment. It gets another only if the auditor has rejected the first, or if the server
+//    says that it will never present the first and the auditor has not seen it. A request without a key gets the payment
+//    of an equal one whose caller has just given up or died, unless that payment brings no response.
+
+import type { Digest } from '../../../../proto/crypto/hash.ts'
+import { codec, column, packed, table } from '../../../party/table.ts'
+import type { Database, WriteOp } from '../../../platform/storage/database.ts'
+import type { KeyRange } from '../../../platform/storage/keys.ts'
+
+/** The call that an idempotency key stands for (U11). */
+export interface KeyedCall {
+  /** Digest of the call's method, URL and body. */
+  readonly request: string
+  /** The number of its newest payment in the journal. */
+  readonly entry: number
+  /** Where the payment was sent. After a redirect, this is not the URL that the caller has named. */
+  readonly url: string
+  /** The header with the payment, as it was sent. */
+  readonly header: string
+  /** Only a request with this `RepeatableRequest.fingerprint` may repeat the call. Without one, the next request may. */
+  readonly fingerprint?: Digest | undefined
+}
+
+/** A call without an idempotency key whose caller has no response yet (U11). */
+export interface UnansweredCall {
+  readonly call: KeyedCall
+  /** See `RepeatableRequest.fingerprint`. */
+  readonly fingerprint: Digest
+  /** Until when an equal request gets its payment, in milliseconds since 1970. */
+  readonly endsAt: number
+}
+
+const tables = {
+  /** Digest of an idempotency key → its call. */
+  keyedCalls: table(0x6a, [column.hex(32)], packed(codec.json<KeyedCall>())),
+  /** The number of a payment → its call, until the caller has the response. */
+  unansweredCalls: table(0x6b, [column.number], codec.json<UnansweredCall>()),
+}
+
+/** The rows of idempotency keys, which a wallet keeps for good. */
+export const keyedCallsRange: KeyRange = tables.keyedCalls.range()
+
+export class StoredCalls {
+  readonly #database: Database
+
+  constructor(database: Database) {
+    this.#database = database
+  }
+
+  putKeyedCall(key: Digest, call: KeyedCall): WriteOp {
+    return tables.keyedCalls.put([key], call)
+  }
+
+  keyedCall(key: Digest): KeyedCall | undefined {
+    return tables.keyedCalls.get(this.#database, [key])
+  }
+
+  putUnansweredCall(unanswered: UnansweredCall): WriteOp {
+    return tables.unansweredCalls.put([unanswered.call.entry], unanswered)
+  }
+
+  async unansweredCalls(): Promise<UnansweredCall[]> {
+    return (await tables.unansweredCalls.list(this.#database)).map(({ value }) => value)
+  }
+
+  deleteUnansweredCall(entry: number): WriteOp {
+    return tables.unansweredCalls.delete([entry])
+  }
+
+  /** Never rejects, and does not sync. If the row stays, an equal request may get this call's response once more. */
+  dropUnansweredCall(entry: number): Promise<void> {
+    return this.#database.write([this.deleteUnansweredCall(entry)], { sync: false }).catch(() => {})
+  }
+}

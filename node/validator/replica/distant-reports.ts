@@ -1,0 +1,122 @@
+// Rule 12c of consensus/simplex.ts: gets reports of held votes (8a) from validators that this node cannot ask directly.
+// Questions and reports travel like their signer's votes. A report signs the question's nonce, so whoever carries it can
+// neither forge "none" nor replay what was true before this node lost its store.
+import { randomBytes } from 'node:crypto'
+import type { Machine } from '../../../consensus/machine.ts'
+import type { Core } from '../../../consensus/state.ts'
+import type { HeldVotes } from '../../../consensus/types.ts'
+import type { Digest } from '../../../proto/crypto/hash.ts'
+import { MupibError } from '../../../proto/errors.ts'
+import {
+  type HeldVotesQuestion,
+  type HeldVotesReport,
+  type SignedNotice,
+  signNotice,
+  verifyNotice,
+} from '../../../proto/notices.ts'
+import { createLru } from '../../platform/runtime/lru.ts'
+import type { Roster } from '../roster.ts'
+
+/** After so many view timeouts a node accepts a question with an earlier time, because its signer's clock may have been set back. */
+const orderedTimeouts = 8
+
+export interface DistantReportsPorts {
+  readonly roster: Roster
+  readonly core: Core
+  readonly machine: Machine
+  /** Returns the neighbours that want what a validator has signed, without the one from which it came. */
+  subscribersOf(signer: number, origin: number): readonly number[]
+  /** Sends a notice to one neighbour, or to all. */
+  notify(bytes: Uint8Array, to?: number): void
+  /** A validator has reported this about this node's key. Its own signature holds; those inside are unchecked. */
+  reported(origin: number, from: number, held: HeldVotes | undefined): void
+}
+
+/** An asker's newest question, when it came, and whose reports have been passed on since. */
+interface OpenQuestion {
+  readonly question: HeldVotesQuestion
+  readonly at: number
+  readonly reporters: Set<number>
+}
+
+export class DistantReports {
+  readonly #ports: DistantReportsPorts
+  readonly #open = new Map<number, OpenQuestion>()
+  /** The latest time of each asker's recent nonces. A question is accepted once, so its replays cannot block a later one for ever. */
+  readonly #latest = createLru<string, number>(1_024)
+  #nonce: Digest | undefined
+  #askedAt = 0
+
+  constructor(ports: DistantReportsPorts) {
+    this.#ports = ports
+  }
+
+  /** Asks the validators that have not answered, unless enough have. Returns whether it asked. */
+  ask(): boolean {
+    const { answered, quorum, signing, epoch, config } = this.#ports.core
+    if ((signing !== 'asking' && signing !== 'suspended') || answered.size >= quorum - 1) return false
+    this.#nonce ??= randomBytes(32).toString('hex')
+    this.#askedAt = Math.max(Date.now(), this.#askedAt + 1)
+    const signer = config.self
+    const validators = [...Array(config.validators).keys()].filter(index => index !== signer && !answered.has(index))
+    this.#send({ type: 'question', epoch, signer, nonce: this.#nonce, time: this.#askedAt, validators })
+    return true
+  }
+
+  #send(notice: SignedNotice): void {
+    const { core, roster, notify } = this.#ports
+    notify(signNotice(core.config.network, notice, roster.key))
+  }
+
+  /** Takes a question or a report from a neighbour. Throws `bad_signature`. */
+  take(origin: number, notice: SignedNotice, bytes: Uint8Array): void {
+    const { epoch, config } = this.#ports.core
+    if (notice.epoch !== epoch || notice.signer === config.self) return
+    if (notice.type === 'question') this.#takeQuestion(origin, notice, bytes)
+    else if (notice.asker === config.self) this.#takeOwnReport(origin, notice, bytes)
+    else this.#takeReport(origin, notice, bytes)
+  }
+
+  /** An asker may ask four times in a timeout. Its newest question comes first, so replays of old ones do not use that up. */
+  #takeQuestion(origin: number, question: HeldVotesQuestion, bytes: Uint8Array): void {
+    const { core, machine } = this.#ports
+    const { self, validators, timing } = core.config
+    const { signer: asker, nonce, epoch } = question
+    const [open, now] = [this.#open.get(asker), performance.now()]
+    if (open && now - open.at < timing.timeoutMs * (question.time > open.question.time ? 1 / 4 : orderedTimeouts))
+      return
+    if (question.time <= (this.#latest.get(`${asker} ${nonce}`) ?? -1)) return
+    this.#forward(origin, question, bytes)
+    this.#latest.set(`${asker} ${nonce}`, question.time)
+    this.#open.set(asker, { question, at: now, reporters: new Set() })
+    if (self < validators && question.validators.includes(self))
+      this.#send({ type: 'report', epoch, signer: self, nonce, asker, held: machine.heldVotes(asker) })
+  }
+
+  #takeOwnReport(origin: number, report: HeldVotesReport, bytes: Uint8Array): void {
+    if (report.nonce !== this.#nonce || this.#ports.core.answered.has(report.signer)) return
+    this.#verify(report, bytes)
+    this.#ports.reported(origin, report.signer, report.held)
+  }
+
+  #takeReport(origin: number, report: HeldVotesReport, bytes: Uint8Array): void {
+    const open = this.#open.get(report.asker)
+    if (open?.question.nonce !== report.nonce || open.reporters.has(report.signer)) return
+    // Otherwise one question in a full mesh would have each validator check the reports of all others.
+    if (this.#ports.subscribersOf(report.signer, origin).length === 0) return
+    this.#forward(origin, report, bytes)
+    open.reporters.add(report.signer)
+  }
+
+  #forward(origin: number, notice: SignedNotice, bytes: Uint8Array): void {
+    this.#verify(notice, bytes)
+    for (const peer of this.#ports.subscribersOf(notice.signer, origin)) this.#ports.notify(bytes, peer)
+  }
+
+  #verify({ type, signer }: SignedNotice, bytes: Uint8Array): void {
+    const { core, roster } = this.#ports
+    const key = roster.epoch.keys[signer]
+    if (!key || !verifyNotice(core.config.network, bytes, key))
+      throw new MupibError('bad_signature', `a ${type} about held votes whose signature does not hold`)
+  }
+}
