@@ -39,6 +39,8 @@ export async function bundle(kind: OwnKind, name: string, folder: string): Promi
     if (source.startsWith(builtBy)) return source
     const { outputFiles } = await build({
       entryPoints: [file],
+      // esbuild would use the working directory at its import, and resolves nothing once a program has removed that.
+      absWorkingDir: process.cwd(),
       write: false,
       bundle: true,
       platform: 'node',

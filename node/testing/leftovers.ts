@@ -1,4 +1,6 @@
 // Fails a test file that leaves something running. Files share their process, so it would disturb a later one.
+// esbuild starts its process in the working directory of its import. A test that imported it first might remove that.
+import 'esbuild'
 import { afterAll, expect } from 'vitest'
 import { eventually } from './waiting.ts'
 
