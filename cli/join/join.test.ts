@@ -61,10 +61,7 @@ it('an account that an earlier version has opened gets its reference at the next
   await world.restartBank(async store => {
     const database = await openLevelDatabase(store, { genesisHash: bytesOfHex(network) })
     const rows = await rowsOf(database, { gte: Uint8Array.of(0xc0), lt: Uint8Array.of(0xd0) })
-    await database.write(
-      rows.map(([key]) => ({ type: 'delete', key })),
-      { sync: true },
-    )
+    await database.write(rows.map(([key]) => ({ type: 'delete', key })))
     await database.close()
   })
   await transfer({ amount: 5, text: paymentReference(network, toHex(key.publicKey)) })

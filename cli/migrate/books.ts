@@ -137,14 +137,11 @@ export async function writeBooks(
   const database = await openLevelDatabase(store, { genesisHash: bytesOfHex(network) })
   try {
     const books = new AccountStore(database)
-    await database.write(
-      bank.accounts.flatMap(account => books.putAccount(account)),
-      { sync: true },
-    )
+    await database.write(bank.accounts.flatMap(account => books.putAccount(account)))
     const draft = new JournalDraft(books)
     for (const event of openingEntries(bank, credits, time))
       assert(draft.post(event).outcome === 'booked', `the ${event.kind} "${event.reference}" can be booked`)
-    await database.write(books.putJournal(draft), { sync: true })
+    await database.write(books.putJournal(draft))
     for (const { key, name } of bank.accounts)
       assert(books.balanceOf(key) === balanceSheet(bank, credits, key).after, `${name} keeps its balance`)
     const after = totalsOf(

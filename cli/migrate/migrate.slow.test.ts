@@ -339,7 +339,7 @@ describe('migrate refuses, changes nothing and leaves nothing', () => {
       const genesisHash = bytesOfHex(readOldGenesis(join(old, 'genesis.json')).network)
       const store = await openLevelDatabase(join(old, 'vendors/vendor-2/store'), { genesisHash })
       for await (const [key] of store.iterate({ gte: Uint8Array.of(0x51), lt: Uint8Array.of(0x52) }))
-        await store.write([{ type: 'put', key, value: Buffer.from('{"state":"waiting"}') }], { sync: false })
+        await store.write([{ type: 'put', key, value: Buffer.from('{"state":"waiting"}') }])
       await store.close()
     }
     // its other two sales went to the auditor that has ended

@@ -67,13 +67,10 @@ const editRows = (folder: string, prefix: number, edit: (rows: Rows) => unknown)
     rows.set(toHex(key), Buffer.from(row))
   const before = [...rows.keys()]
   edit(rows)
-  await store.write(
-    [
-      ...before.filter(key => !rows.has(key)).map(key => ({ type: 'delete' as const, key: bytesOfHex(key) })),
-      ...[...rows].map(([key, value]) => ({ type: 'put' as const, key: bytesOfHex(key), value })),
-    ],
-    { sync: false },
-  )
+  await store.write([
+    ...before.filter(key => !rows.has(key)).map(key => ({ type: 'delete' as const, key: bytesOfHex(key) })),
+    ...[...rows].map(([key, value]) => ({ type: 'put' as const, key: bytesOfHex(key), value })),
+  ])
   await store.close()
 }
 

@@ -34,7 +34,7 @@ it.each([
 ])('rejoin on a terminal: %j is %s', async (typed, result) => {
   const open = async () => (await openHome(join(network.folder, 'store'), readGenesis(network.genesis))).database
   const before = await open()
-  await before.write([{ type: 'put', key: metaKey('suspended'), value: new Uint8Array(8) }], { sync: true })
+  await before.write([{ type: 'put', key: metaKey('suspended'), value: new Uint8Array(8) }])
   await before.close()
   vi.spyOn(process, 'stdin', 'get').mockReturnValue(
     Object.assign(new PassThrough().end(typed), { isTTY: true }) as never,

@@ -44,7 +44,7 @@ export async function rejoinNode(
       })
     output.progress(explanation(name, epoch.validators.length))
     await confirm(output, `Let ${name} rejoin?`)
-    await database.write([allowRejoin()], { sync: true })
+    await database.write([allowRejoin()])
     return { name, rejoin: true }
   } finally {
     await database.close()

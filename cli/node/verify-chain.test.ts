@@ -99,9 +99,9 @@ async function chainWith(change: (made: readonly Made[]) => readonly WriteOp[]):
   const three = blockAfter(two, 0, true)
   const made = [first, one, two, three]
   const waiting = recordOf(99).signed
-  await database.write(made.flatMap(operationsOf), { sync: true })
-  await database.write(heldRecordOperations(waiting.digest, waiting.bytes), { sync: true })
-  await database.write(change(made), { sync: true })
+  await database.write(made.flatMap(operationsOf))
+  await database.write(heldRecordOperations(waiting.digest, waiting.bytes))
+  await database.write(change(made))
   return database
 }
 

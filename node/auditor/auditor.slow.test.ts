@@ -326,7 +326,7 @@ describe('after a stop', () => {
     const rows = []
     for await (const [key, value] of memory.iterate({ gte: Uint8Array.of(0), lt: Uint8Array.of(255) }))
       rows.push({ type: 'put' as const, key, value })
-    await old.write(rows, { sync: true })
+    await old.write(rows)
     const second = await open(kept(memory))
     const newest = await world.buy(second, user, user.tokens.slice(6, 12))
     await second.queues.flush()

@@ -192,8 +192,8 @@ describe('after a stop', () => {
     const copies: Database[] = []
     const copied: Database = {
       ...kept(memory),
-      async write(operations, options) {
-        await memory.write(operations, options)
+      async write(operations) {
+        await memory.write(operations)
         const openOrders = 0x1c
         const isPaid = ({ type, key }: WriteOp): boolean => type === 'put' && key[0] === openOrders
         if (operations.some(isPaid)) copies.push(memory.snapshot())

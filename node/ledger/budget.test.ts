@@ -104,7 +104,7 @@ class StoredWorld extends World {
       ...finalBlockOperations({ block, ...roots, leafHashes, finality: undefined }, answers, []),
       ...commit.ops,
     ]
-    await this.#database.write(operations, { sync: true })
+    await this.#database.write(operations)
     commit.written()
     const grown = (await this.#database.approximateSize()) - before.bytes
     expect(grown).toBeLessThanOrEqual(this.#charged(signer) - before.charged)

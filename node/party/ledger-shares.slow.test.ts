@@ -255,7 +255,7 @@ describe('after a restart', () => {
     onTestFinished(() => void vi.useRealTimers())
   })
   async function start(): Promise<LedgerQuotas> {
-    await database.write([], { sync: true })
+    await database.write([])
     return new LedgerQuotas(net.genesis, database)
   }
 

@@ -159,6 +159,6 @@ export class LedgerQuotas {
     this.#unsaved = 0
     const spent: Spent = { common: this.#common.summary(), claims: this.#claims.summary(), time: Date.now() }
     // if the store fails, so does the write of the record
-    this.#database.write([ledgerSpent.put([], spent)], { sync: false }).catch(() => {})
+    this.#database.write([ledgerSpent.put([], spent)]).catch(() => {})
   }
 }

@@ -9,12 +9,11 @@ const plain = table(0x51, [column.hex(32)], codec.json())
 const small = table(0x51, [column.hex(32)], packed(codec.json()))
 const [first, second] = ['0123456789abcdef'.repeat(4), 'ff'.repeat(32)]
 const row = { state: 'delivered', reason: '', digest: first, receipt: { content: 'x'.repeat(300) } }
-const sync = { sync: true }
 
 it('reads packed rows and those of earlier releases from one table', async () => {
   const database = createMemoryDatabase()
   const [now, before] = [small.put([first], row), plain.put([second], row)] as Put[]
-  await database.write([now!, before!], sync)
+  await database.write([now!, before!])
   expect(now!.value.length).toBeLessThan(before!.value.length / 4)
   expect([small.get(database, [first]), small.get(database, [second])]).toEqual([row, row])
   expect((await small.list(database)).map(({ value }) => value)).toEqual([row, row])
@@ -33,7 +32,7 @@ it('stores a certificate once, and takes a missing one for damage', async () => 
   const der = new Uint8Array(400).fill(0x30)
   const { reference, operations } = referTo(database, der)
   expect(() => certificateIn(database, reference)).toThrow(expect.objectContaining({ code: 'store_corrupt' }))
-  await database.write(operations, sync)
+  await database.write(operations)
   expect(referTo(database, der)).toEqual({ reference, operations: [] })
   expect([certificateIn(database, reference), certificateIn(database, der)]).toEqual([der, der])
 })

@@ -19,7 +19,7 @@ const keys = [
 async function filled() {
   const database = createMemoryDatabase()
   const neighbours = [0x1f, 0x21].map(prefix => table(prefix, [], codec.flag).put([], true))
-  await database.write([...neighbours, ...keys.map(key => debts.put(key, { owed: 5n }))], { sync: true })
+  await database.write([...neighbours, ...keys.map(key => debts.put(key, { owed: 5n }))])
   return database
 }
 
@@ -32,7 +32,7 @@ describe('a table', () => {
   it('returns what was put, until it is deleted', async () => {
     const database = await filled()
     expect([debts.get(database, keys[0]), debts.has(database, keys[0])]).toEqual([{ owed: 5n }, true])
-    await database.write([debts.delete(keys[0])], { sync: true })
+    await database.write([debts.delete(keys[0])])
     expect([debts.get(database, keys[0]), debts.has(database, keys[0])]).toEqual([undefined, false])
   })
 
@@ -52,7 +52,7 @@ describe('a table', () => {
   it('tells a terminated text from a longer one', async () => {
     const paid = table(0x20, [column.terminatedText, column.number], codec.number)
     const database = createMemoryDatabase()
-    await database.write([paid.put(['bank', 1], 7), paid.put(['bank-2', 1], 8)], { sync: true })
+    await database.write([paid.put(['bank', 1], 7), paid.put(['bank-2', 1], 8)])
     expect(await paid.list(database, { under: ['bank'] })).toEqual([{ key: ['bank', 1], value: 7 }])
   })
 })

@@ -2,7 +2,7 @@
 // their columns, and a scan can select by the first ones. Each party declares its tables beside the code that uses them.
 //
 //   const blocks = table(0x23, [column.hex(32), column.number], codec.json<Block>())
-//   await database.write([blocks.put([user, 7], block)], { sync: true })
+//   await database.write([blocks.put([user, 7], block)])
 //   for await (const { key, value } of blocks.scan(database, { under: [user] })) …
 import { bytesOfHex, Reader, toHex, Writer } from '../../proto/bytes.ts'
 import type { Database, WriteOp } from '../platform/storage/database.ts'

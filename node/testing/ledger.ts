@@ -120,7 +120,7 @@ export class TestLedger {
   async hold(records: readonly SignedRecord[]): Promise<void> {
     for (const signed of records) this.mempool.add(signed, 'publications')
     const operations = records.flatMap(({ digest, bytes }) => heldRecordOperations(digest, bytes))
-    await this.home.database.write(operations, { sync: true })
+    await this.home.database.write(operations)
   }
 
   /** Makes every executed block final with one certificate for the last block. Those after a seal are discarded. */
@@ -134,7 +134,7 @@ export class TestLedger {
     const closing = seal < 0 ? [] : blocks.splice(seal + 1)
     this.#head = blocks.at(-1)!
     const commit = this.executor.commit(blocks, this.executor.finality(this.#head, closing, certificate))
-    await this.home.database.write(commit.operations, { sync: true })
+    await this.home.database.write(commit.operations)
     commit.written()
     if (commit.charter) this.home.epochs.add(commit.charter)
     return commit

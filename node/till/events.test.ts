@@ -134,7 +134,7 @@ it('gives the sales and refunds of a store without events theirs, once', async (
   await shop.restart(async store => {
     const database = await openLevelDatabase(store, { genesisHash: bytesOfHex(shop.served.till.home.network) })
     for await (const [key] of database.iterate({ gte: Uint8Array.of(0x68), lt: Uint8Array.of(0x6a) }))
-      await database.write([{ type: 'delete', key }], { sync: true })
+      await database.write([{ type: 'delete', key }])
     await database.close()
   })
   await shop.restart(() => {})

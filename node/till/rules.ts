@@ -55,6 +55,8 @@ export interface TakeContext {
   readonly prices: ReadonlyMap<string, bigint>
   readonly refuseUnlisted: boolean
   readonly checkTokens: boolean
+  /** Set if this very payment has passed VS4 before. */
+  readonly isVerified?: boolean
   /** How far clocks may differ, and how long a payment may run. */
   readonly timing: Pick<GenesisTiming, 'driftMs' | 'paymentMs'>
 }
@@ -85,6 +87,7 @@ export function refusalOf(
   if (payment.time > now + driftMs) return 'dated_ahead'
   if (details.deadline > now + paymentMs + driftMs) return 'deadline_too_late'
   if (tokens.some(({ group }) => now > group.payBy)) return 'pay_by_passed'
+  if (context.isVerified) return undefined
   if (!verifyPayload(digest, holder, signature)) return 'holder_signature'
   return context.checkTokens ? tokenRefusal(payment, context) : undefined
 }

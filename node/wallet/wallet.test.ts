@@ -904,9 +904,9 @@ describe('a wallet that is killed', () => {
     const counted = createMemoryDatabase()
     const counting: Database = {
       ...kept(counted),
-      write: (ops, options) => {
+      write: ops => {
         writes += 1
-        return counted.write(ops, options)
+        return counted.write(ops)
       },
     }
     await live(await world.wallet('counted', 5, {}, counting))

@@ -59,7 +59,7 @@ async function fill(dir: string, times: number): Promise<void> {
       const [payments, draft] = [digests(), bank.draft()]
       await Promise.all(payments.map(digest => till.putSale({ ...old, digest, number: ++number })))
       const events = payments.map(payment => till.events.append({ payment, time: Date.now() }))
-      await till.database.write(events, { sync: true })
+      await till.database.write(events)
       await auditor.write([{ operations: payments.flatMap(rowsOf) }])
       for (const reference of payments)
         draft.mustPost(depositEvent({ reference, time: Date.now(), amount: createAmount(1n) }, account))

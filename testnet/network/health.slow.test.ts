@@ -149,7 +149,7 @@ test('a service with an old damaged file starts, stops with store_corrupt, and s
     const database = await openLevelDatabase(store, options)
     for (let at = 0; at < 120; at++) {
       const value = Buffer.alloc(2 ** 20, mark)
-      await database.write([{ type: 'put', key: Uint8Array.of(0xf0, at), value }], { sync: true })
+      await database.write([{ type: 'put', key: Uint8Array.of(0xf0, at), value }])
     }
     await database.close()
     // A compaction may have moved any row into a new file, so choose among the files that a start leaves for later.

@@ -39,7 +39,7 @@ async function fill(store: string, { kind }: Actor, mebibytes: number, { genesis
         isLasting: kind === 'validator',
       }
     }
-    await database.write(Array.from({ length: 1_024 }, row), { sync: true })
+    await database.write(Array.from({ length: 1_024 }, row))
   }
   await database.close()
 }

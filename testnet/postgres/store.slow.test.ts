@@ -327,7 +327,7 @@ describe.skipIf(!postgresPrograms())('a store in PostgreSQL', () => {
     const local = machine => openPartyStore({ ...on(machine), postgres: undefined })
     for (const machine of ['a', 'other']) {
       const store = await local(machine)
-      await store.write([put(1, 1)], { sync: true }).finally(() => store.close())
+      await store.write([put(1, 1)]).finally(() => store.close())
     }
     await failing(ownStore(on('a')), 'bad_config')
     await failing(importStore(on('empty')), 'store_missing')
@@ -342,7 +342,7 @@ describe.skipIf(!postgresPrograms())('a store in PostgreSQL', () => {
     await failing(ownStore(on('b')), 'bad_config')
     const store = await local('a')
     expect(await contents(store)).toEqual(['1=1', '2=1'])
-    await store.write([{ type: 'delete', key: key(1) }], { sync: true }).finally(() => store.close())
+    await store.write([{ type: 'delete', key: key(1) }]).finally(() => store.close())
     await importStore(on('a'))
     expect(await visit(on('b'))).toEqual(['2=1'])
   })
@@ -365,7 +365,7 @@ describe.skipIf(!postgresPrograms())('a store in PostgreSQL', () => {
     await visit(on('a'), [[put(1, 1)]])
     await exportStore(on('a'))
     const before = await local()
-    await before.write([put(1, 2)], { sync: true }).finally(() => before.close())
+    await before.write([put(1, 2)]).finally(() => before.close())
     line.cutsAt = 'COMMIT'
     await failing(importStore(on('a', line.url)), 'unreachable')
     await exportStore(on('a'))

@@ -88,8 +88,7 @@ export function writeToTheDead(onEvent: (name: string) => void): void {
 export async function strainStore(folder: string) {
   const open = () => openLevelDatabase(folder, { genesisHash: new Uint8Array(32) })
   const store = await open()
-  const put = (key: number) =>
-    store.write([{ type: 'put', key: Uint8Array.of(key), value: Uint8Array.of(0) }], { sync: true })
+  const put = (key: number) => store.write([{ type: 'put', key: Uint8Array.of(key), value: Uint8Array.of(0) }])
   await put(1)
   const written = put(2)
   let isOvertaken = false
@@ -106,6 +105,6 @@ export async function writeThree(folder: string): Promise<number[]> {
   const store = await openLevelDatabase(folder, { genesisHash: new Uint8Array(32) })
   const keys = [1, 2, 3].map(blockKey)
   const count = (): number => keys.filter(key => store.has(key)).length
-  const written = keys.map(key => store.write([{ type: 'put', key, value: key }], { sync: true }).then(count))
+  const written = keys.map(key => store.write([{ type: 'put', key, value: key }]).then(count))
   return Promise.all([count(), ...written]).finally(() => store.close())
 }

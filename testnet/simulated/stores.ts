@@ -27,15 +27,15 @@ export class StoredDatabase implements Attachment {
     this.rows = rows
   }
 
-  async write(ops: readonly WriteOp[], sync: boolean): Promise<void> {
+  write(ops: readonly WriteOp[], sync: boolean): void {
     this.#settle()
     this.batches += 1
     this.#isSynced = sync
-    await this.rows.write(ops, { sync: false })
+    this.rows.writeUnsynced(ops)
   }
 
   #settle(): void {
-    if (this.#isSynced) void this.rows.write([], { sync: true })
+    if (this.#isSynced) void this.rows.write([])
   }
 
   /** Drops the unsynced writes, although the oldest of them may survive. */
@@ -63,7 +63,7 @@ export class StoredDatabase implements Attachment {
 
   /** A copy of files has all that was written, synced or not. */
   copy(): StoredDatabase {
-    return new StoredDatabase(this.genesisHash, this.rows.snapshot('written'))
+    return new StoredDatabase(this.genesisHash, this.rows.snapshot())
   }
 }
 

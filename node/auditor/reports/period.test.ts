@@ -104,10 +104,10 @@ it('gives a store without a journal the same books and lists, even if that is in
   const [before, { home }] = [await answers(), auditor]
   await auditor.close()
   for await (const [key] of database.iterate({ gte: Uint8Array.of(0x68), lt: Uint8Array.of(0x70) }))
-    await database.write([{ type: 'delete', key }], { sync: true })
+    await database.write([{ type: 'delete', key }])
   const write = database.write.bind(database)
-  vi.spyOn(database, 'write').mockImplementation((rows, options) =>
-    rows.some(({ key }) => key[0] === 0x68) ? Promise.reject(new Error('crash')) : write(rows, options),
+  vi.spyOn(database, 'write').mockImplementation(rows =>
+    rows.some(({ key }) => key[0] === 0x68) ? Promise.reject(new Error('crash')) : write(rows),
   )
   await expect(world.auditorAt(home, database)).rejects.toThrow('crash')
   database.write.mockRestore()

@@ -108,9 +108,9 @@ describe('trust', () => {
     let isSlow = false
     const slow: Database = {
       ...kept(memory),
-      async write(operations, options) {
+      async write(operations) {
         if (isSlow) await pause(200)
-        await memory.write(operations, options)
+        await memory.write(operations)
       },
     }
     const auditor = await world.auditor({ trust: { w0: 10 } }, slow)

@@ -139,7 +139,7 @@ describe('a bank that stops at any write', () => {
   /** Opens the bank on a store that takes this many writes after those of the start. */
   async function reopenToStopAfter(writes: number): Promise<void> {
     let store: Database = database
-    await reopen({ database: { ...kept(database), write: (ops, options) => store.write(ops, options) } })
+    await reopen({ database: { ...kept(database), write: ops => store.write(ops) } })
     store = dyingAt(database, writes + 1, false)
   }
 
@@ -274,9 +274,9 @@ it('paying a vendor without a signed order is a fault of the books', async () =>
   expect((await bank.books()).check.faults).toEqual([])
   const { key } = transfers.delete([auditor, payload])
   const value = database.get(key)!
-  await database.write([{ type: 'delete', key }], { sync: true })
+  await database.write([{ type: 'delete', key }])
   const { faults } = (await bank.books()).check
-  await database.write([{ type: 'put', key, value }], { sync: true })
+  await database.write([{ type: 'put', key, value }])
   expect(faults).toEqual([expect.stringMatching(/^entry \d+ pays a vendor without an order$/)])
 })
 

@@ -96,7 +96,7 @@ it('BN1, BN2: wherever the bank dies in a debit, the repeat books it once, and n
     for (const reaches of [false, true]) {
       const [before, copy] = [balance(), store.snapshot()]
       let disk = store
-      await start({ ...kept(store), write: (operations, options) => disk.write(operations, options) })
+      await start({ ...kept(store), write: operations => disk.write(operations) })
       await bank.confirm()
       disk = dyingAt(store, write, reaches)
       const reference = `${write} ${reaches}`
@@ -348,7 +348,7 @@ it('BN9: an unconfirmed debit does not take money that has bought tokens', async
 
 it('BN9: a copy from the middle of a booking is recovered, wherever that recovery is cut off', async () => {
   const copies = []
-  const write = (operations, options) => store.write(operations, options).then(() => void copies.push(store.snapshot()))
+  const write = operations => store.write(operations).then(() => void copies.push(store.snapshot()))
   await start({ ...kept(store), write })
   copies.length = 0
   await debit(10n)

@@ -21,7 +21,7 @@ async function openRecords() {
   const client = await connectLedger({ genesis: net.genesis, seed: seedOfName('bank'), peersFile: net.peersFile })
   onTestFinished(() => client.close())
   const database = createMemoryDatabase()
-  const write = (operations: readonly WriteOp[]): Promise<void> => database.write(operations, { sync: true })
+  const write = (operations: readonly WriteOp[]): Promise<void> => database.write(operations)
   const store = new OwnRecordStore(database)
   const voided: number[][] = []
   const stops: string[] = []

@@ -273,8 +273,7 @@ export class ChannelStore {
   }
 
   putReportedHeight(relay: string, key: Uint8Array, height: number): Promise<void> {
-    // Not synced: if a crash loses the height, the relay reports the same news again, which changes nothing.
-    return this.database.write([tables.reportedHeight.put([key, relay], height)], { sync: false })
+    return this.database.write([tables.reportedHeight.put([key, relay], height)])
   }
 
   /** Returns the fingerprint of a client's certificate. */
@@ -298,7 +297,7 @@ export class ChannelStore {
   }
 
   #write(operations: readonly WriteOp[]): Promise<void> {
-    return this.database.write(operations, { sync: true })
+    return this.database.write(operations)
   }
 
   close(): Promise<void> {

@@ -8,7 +8,7 @@ import { ApplicationStore, unpaidMax } from './application-store.ts'
 it('a flood of applications replaces the oldest unpaid ones, and no paid one', async () => {
   const database = createMemoryDatabase()
   const store = new ApplicationStore(database, new AccountStore(database), '11'.repeat(32))
-  const write = operations => database.write(operations, { sync: true })
+  const write = operations => database.write(operations)
   const keyOf = number => number.toString(16).padStart(64, '0')
   const applied = { role: 'vendor', name: 'shop', replaces: false, signature: '', appliedAt: 0 }
   const add = (number, paidFrom) => write(store.putApplication({ ...applied, key: keyOf(number) }, paidFrom))

@@ -146,7 +146,7 @@ export class Cache {
 
   #write(rows: readonly Row[], own: readonly WriteOp[]): Promise<void> {
     const ops = rows.map(({ key, value }): WriteOp => (value ? { type: 'put', key, value } : { type: 'delete', key }))
-    return this.#database.write(ops.concat(own), { sync: false })
+    return this.#database.write(ops.concat(own))
   }
 
   /** Empties the cache. */
@@ -170,7 +170,7 @@ export class Cache {
     // Opened anew to be synced: the opening writes out what the log holds, and the batch is synced as in any store.
     const store = await openLevelDatabase(this.location, { genesisHash: this.#genesisHash, createIfMissing: false })
     const removals = [cacheTermsKey, batchKey, exportKey].map((key): WriteOp => ({ type: 'delete', key }))
-    await store.write(removals, { sync: true }).finally(() => store.close())
+    await store.write(removals).finally(() => store.close())
   }
 
   close(): Promise<void> {

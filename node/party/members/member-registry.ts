@@ -188,7 +188,7 @@ export class MemberRegistry {
       const fresh = this.epochs.charters.slice(this.#storedEpoch)
       if (fresh.length === 0) return
       const rows = fresh.map((charter, i) => charters.put([this.#storedEpoch + 1 + i], charter))
-      await this.#database.write(rows, { sync: true })
+      await this.#database.write(rows)
       this.#storedEpoch += fresh.length
       for (const tell of this.#listeners) tell()
     })
@@ -222,7 +222,7 @@ export class MemberRegistry {
         const rows = fresh.map(({ signed: { record, bytes }, answer }) =>
           authorityRecords.put([record.kind, record.number], { bytes, answer }),
         )
-        await this.#database.write([...rows, authorityHeight.put([], height)], { sync: fresh.length > 0 })
+        await this.#database.write([...rows, authorityHeight.put([], height)])
         this.#writtenHeight = height
       }
       this.#height = height

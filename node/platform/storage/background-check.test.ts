@@ -10,7 +10,6 @@ import { storeLimits } from './limits.ts'
 
 const genesisHash = new Uint8Array(32)
 const corrupt = expect.objectContaining({ code: 'store_corrupt' })
-const sync = { sync: true }
 const usual = { ...storeLimits }
 const hidden = blockKey(30)
 
@@ -28,7 +27,7 @@ afterEach(() => {
 async function fill(folder: string, isLasting = false): Promise<void> {
   const database = await openLevelDatabase(folder, { genesisHash })
   const value = new Uint8Array(storeLimits.tableBlockBytes)
-  for (let at = 0; at < 24; at++) await database.write([{ type: 'put', key: blockKey(2 * at), value, isLasting }], sync)
+  for (let at = 0; at < 24; at++) await database.write([{ type: 'put', key: blockKey(2 * at), value, isLasting }])
   await database.compact()
   await database.close()
 }
@@ -48,10 +47,7 @@ async function serve(folder: string) {
 
 /** Has LevelDB rewrite the old table, and delete it. */
 async function compactAll(database): Promise<void> {
-  await database.write(
-    [1, 47].map(at => ({ type: 'put', key: blockKey(at), value: Uint8Array.of(1) })),
-    sync,
-  )
+  await database.write([1, 47].map(at => ({ type: 'put', key: blockKey(at), value: Uint8Array.of(1) })))
   await database.compact()
 }
 

@@ -35,12 +35,11 @@ describe('memory database as a disk', () => {
   test('a crash loses unsynced writes, save the oldest that reached the disk, and never a synced one', async () => {
     for (const kept of [0, 1, 2, 9]) {
       const database = createMemoryDatabase()
-      await database.write([put(1, 1)], { sync: false })
-      await database.write([put(2, 2)], { sync: true })
-      await database.write([put(1, 3), put(3, 3)], { sync: false })
-      await database.write([{ type: 'delete', key: blockKey(2) }, put(1, 4)], { sync: false })
+      database.writeUnsynced([put(1, 1)])
+      await database.write([put(2, 2)])
+      database.writeUnsynced([put(1, 3), put(3, 3)])
+      database.writeUnsynced([{ type: 'delete', key: blockKey(2) }, put(1, 4)])
       expect(await values(database)).toEqual([4, 3])
-      expect(await values(database.snapshot())).toEqual([1, 2])
       database.crash(kept)
       expect(await values(database)).toEqual(
         [
@@ -54,17 +53,17 @@ describe('memory database as a disk', () => {
 
   test('a snapshot is an old copy: later writes to either do not show in the other', async () => {
     const database = createMemoryDatabase()
-    await database.write([put(1, 1)], { sync: true })
+    await database.write([put(1, 1)])
     const copy = database.snapshot()
-    await database.write([put(1, 2)], { sync: true })
-    await copy.write([put(2, 3)], { sync: true })
+    await database.write([put(1, 2)])
+    await copy.write([put(2, 3)])
     expect(await values(database)).toEqual([2])
     expect(await values(copy)).toEqual([1, 3])
   })
 
   test('every damaged bit of a value is noticed, and so is a value under a wrong key', async () => {
     const database = createMemoryDatabase()
-    await database.write([put(1, 1), put(2, 1)], { sync: true })
+    await database.write([put(1, 1), put(2, 1)])
     const sound = database.snapshot()
     for (let bit = 0; bit < 5 * 8; bit++) {
       const flipped = sound.snapshot()
@@ -87,10 +86,7 @@ test.for([false, true])('pages give the same rows as an iterator (reverse: %s)',
   const database = createMemoryDatabase()
   // some keys continue others
   const keys = Array.from({ length: 600 }, (_, at) => Uint8Array.of(1, at >> 2, ...Array(at % 4).fill(0)))
-  await database.write(
-    keys.map(key => ({ type: 'put', key, value: key })),
-    { sync: true },
-  )
+  await database.write(keys.map(key => ({ type: 'put', key, value: key })))
   const read: Uint8Array[] = []
   for await (const [key] of readInPages(database, { ...wholeRange, reverse })) read.push(Uint8Array.from(key))
   expect(read).toEqual(reverse ? keys.toReversed() : keys)

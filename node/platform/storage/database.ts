@@ -66,11 +66,11 @@ export interface Database {
   iterate(options: IterateOptions): AsyncIterable<[Uint8Array, Uint8Array]>
   /**
    * Applies all changes or none. They become visible when the promise resolves, not before, and in the order of the calls.
-   * Several promises may resolve at once. With `sync: true`, this write and all earlier ones survive a power loss. After a failed write (`disk_full`,
-   * `store_write_failed`), the store refuses every later one with the same error, so that nothing builds on what was
-   * not stored.
+   * Several promises may resolve at once. Every write is synced, so it survives a power loss once it has resolved. After a
+   * failed write (`disk_full`, `store_write_failed`), the store refuses every later one with the same error, so that
+   * nothing builds on what was not stored.
    */
-  write(ops: readonly WriteOp[], options: { readonly sync: boolean }): Promise<void>
+  write(ops: readonly WriteOp[]): Promise<void>
   /** Reclaims the space of overwritten and deleted rows. Writes wait meanwhile. */
   compact(range?: KeyRange): Promise<void>
   /** Returns the approximate size on disk in bytes; the newest writes may not be counted yet. */
@@ -147,7 +147,6 @@ export async function* readInPages(
 /** Writes very many changes, a few thousand rows at a time. The rows of each change stay in one write. */
 export async function writeInParts(database: Database, changes: AsyncIterable<readonly WriteOp[]>): Promise<void> {
   const part: WriteOp[] = []
-  for await (const rows of changes)
-    if (part.push(...rows) >= 4_096) await database.write(part.splice(0), { sync: true })
-  if (part.length > 0) await database.write(part, { sync: true })
+  for await (const rows of changes) if (part.push(...rows) >= 4_096) await database.write(part.splice(0))
+  if (part.length > 0) await database.write(part)
 }

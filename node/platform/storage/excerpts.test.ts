@@ -31,7 +31,7 @@ async function store(database: Database, bytes: Uint8Array): Promise<void> {
   const tree = createStateTree(database, emptyStateRoot)
   const draft = tree.final.fork()
   draft.attach(digest, bytes)
-  await database.write(tree.commit(draft.seal()).ops, { sync: true })
+  await database.write(tree.commit(draft.seal()).ops)
 }
 
 async function withStore(folder: string, use: (database: Database) => unknown): Promise<void> {
@@ -55,7 +55,7 @@ test.each([0, 1])('a record of block %i of a commit is read before, during and a
   expect(() => read(tree.final.fork(), 1)).toThrow(corrupt)
   const { ops, written } = tree.commit(child.seal())
   expect(read(tree.final, 2)).toEqual(part(2))
-  await database.write(ops, { sync: true })
+  await database.write(ops)
   written()
   expect(read(tree.final, 3)).toEqual(part(3))
   expect(read(reopened(database.snapshot()), 4)).toEqual(part(4))
@@ -86,7 +86,7 @@ test('a record in LevelDB that is changed, cut short or missing is noticed, alth
       expect(database.partsOf!(key)).toBeUndefined()
       expect(read(reopened(database), 1)).toEqual(part(1))
       for (const value of [bytes.with(-1, bytes.at(-1)! ^ 1), bytes.subarray(0, -1), undefined]) {
-        await database.write([value ? { type: 'put', key, value } : { type: 'delete', key }], { sync: true })
+        await database.write([value ? { type: 'put', key, value } : { type: 'delete', key }])
         expect(() => read(reopened(database), 1)).toThrow(corrupt)
       }
     })

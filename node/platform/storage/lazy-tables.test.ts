@@ -19,7 +19,7 @@ test('a damaged key in the history lets a store open, and fails every read that 
     // Each row fills a block, so its key is stored in full.
     const value = new Uint8Array(storeLimits.tableBlockBytes)
     const rows = Array.from({ length: 24 }, (_, at) => ({ type: 'put', key: blockKey(2 * at), value }) as const)
-    await written.write(rows, { sync: true })
+    await written.write(rows)
     await written.compact()
     await written.close()
     const file = join(folder, readdirSync(folder).find(name => name.endsWith('.ldb'))!)
@@ -47,7 +47,7 @@ test('an opening compacts a backlog of outdated rows, so that the next has littl
     const key = Uint8Array.of(prefixes.stateRow)
     const written = await openLevelDatabase(folder, options)
     for (const length of [storeLimits.backlogBytes, 1])
-      await written.write([{ type: 'put', key, value: new Uint8Array(length) }], { sync: true })
+      await written.write([{ type: 'put', key, value: new Uint8Array(length) }])
     await written.close()
     // The first opening moves the rows from the log into a table.
     for (const _ of [1, 2]) await (await openLevelDatabase(folder, options)).close()
@@ -62,7 +62,7 @@ test('a history that is compacted once is not rewritten by the next opening', ()
     const value = new Uint8Array(storeLimits.backlogBytes)
     const tablesAfter = async rows => {
       const database = await openLevelDatabase(folder, options)
-      await database.write(rows, { sync: true })
+      await database.write(rows)
       await database.close()
       return readdirSync(folder).filter(name => name.endsWith('.ldb'))
     }
@@ -78,15 +78,12 @@ test('bisection finds the newest batch in every lap of the ring, and a missing o
   const { batchRing } = storeLimits
   let written = 0
   for (const newest of [0, 1, 2, 1_000, batchRing - 1, batchRing, batchRing + 1, batchRing + 1_000]) {
-    await database.write(
-      Array.from({ length: newest - written }, () => batchMarker(++written)),
-      { sync: true },
-    )
+    await database.write(Array.from({ length: newest - written }, () => batchMarker(++written)))
     expect(await verifyRecentBatches(database)).toBe(newest)
   }
   for (const slot of [999, 992, 950]) {
-    await database.write([{ type: 'delete', key: batchMarkerKey(slot) }], { sync: true })
+    await database.write([{ type: 'delete', key: batchMarkerKey(slot) }])
     await expect(verifyRecentBatches(database)).rejects.toThrow(`batch ${batchRing + slot} of ${written} is missing`)
-    await database.write([batchMarker(batchRing + slot)], { sync: true })
+    await database.write([batchMarker(batchRing + slot)])
   }
 })

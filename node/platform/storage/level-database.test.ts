@@ -17,8 +17,8 @@ import { storeLimits } from './limits.ts'
 const genesisHash = new Uint8Array(32)
 const open = (location: string): Promise<LevelDatabase> => openLevelDatabase(location, { genesisHash })
 const withCode = (code: string) => expect.objectContaining({ code, hint: expect.any(String) })
-const writeBlock = (database: LevelDatabase, height: number, sync = true): Promise<void> =>
-  database.write([{ type: 'put', key: blockKey(height), value: new Uint8Array(100).fill(height) }], { sync })
+const writeBlock = (database: LevelDatabase, height: number): Promise<void> =>
+  database.write([{ type: 'put', key: blockKey(height), value: new Uint8Array(100).fill(height) }])
 const heights = async (database: LevelDatabase): Promise<number[]> =>
   (await rowsOf(database, rangeOf(prefixes.block))).map(([, value]) => value[0]!)
 
@@ -89,7 +89,7 @@ test('every batch is synced, since LevelDB would not sync a full log that it clo
     const level = new Level(join(folder, 'other'))
     await level.open()
     const writes = vi.spyOn(Object.getPrototypeOf(level.batch()), '_write')
-    await writeBlock(database, 1, false)
+    await writeBlock(database, 1)
     const options = writes.mock.calls.map(([options]) => options)
     writes.mockRestore()
     await Promise.all([database.close(), level.close()])
@@ -142,7 +142,7 @@ describe('opening', () => {
       await tamper(folder, level => level.put(key, toStored(key, Uint8Array.of(1))))
       const database = await open(folder)
       expect(database.get(key)).toEqual(Uint8Array.of(1))
-      await database.write([{ type: 'delete', key: blockKey(1) }], { sync: true })
+      await database.write([{ type: 'delete', key: blockKey(1) }])
       expect(database.get(key)).toEqual(Uint8Array.of(newestFormat))
       await database.close()
     }))
@@ -318,7 +318,7 @@ describe('a copy', () => {
     const value = Buffer.alloc(200)
     value.writeUInt32BE(round)
     const ops = [blockKey(round), ...both].map(key => ({ type: 'put', key, value }) as const)
-    return database.write(ops, { sync: false })
+    return database.write(ops)
   }
 
   test('of a store that is written to holds one moment of it, and goes on by itself', () =>

@@ -163,7 +163,7 @@ export async function copyStore(location: string, to: string, genesisHash: Uint8
   try {
     const copy = await openLevelDatabase(to, { genesisHash })
     try {
-      for await (const page of pagesToCopy(source)) await copy.write(page, { sync: true })
+      for await (const page of pagesToCopy(source)) await copy.write(page)
     } finally {
       await copy.close()
     }
@@ -409,10 +409,6 @@ class LevelStore implements LevelDatabase {
     }
   }
 
-  /**
-   * Syncs every batch of a store that is no cache, whatever the caller asks for. LevelDB closes a full log without
-   * syncing it, so a power loss could otherwise take an unsynced batch and leave a later one.
-   */
   write(ops: readonly WriteOp[]): Promise<void> {
     return new Promise((resolve, reject) => {
       this.#assertOpen()

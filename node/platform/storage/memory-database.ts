@@ -7,13 +7,15 @@ import { fromLatin1, type KeyRange, lowerBound } from './keys.ts'
 
 /** A database with the failures of a disk. */
 export interface MemoryDatabase extends Database {
+  /** Writes like a disk that has not synced yet, so that `crash` can lose the write. The next `write` syncs it. */
+  writeUnsynced(ops: readonly WriteOp[]): void
   /**
    * Loses power: unsynced writes are lost, except the oldest `kept` (a log reaches the disk in order). The database
    * then continues as after a restart.
    */
   crash(kept?: number): void
-  /** Returns a copy as a separate database, such as an old backup: by default of what a power loss would leave. */
-  snapshot(of?: 'synced' | 'written'): MemoryDatabase
+  /** Returns a copy as a separate database, such as an old backup. */
+  snapshot(): MemoryDatabase
   /** Returns all keys, in order. */
   keys(): Uint8Array[]
   /** Changes a value as stored, checksum included; undefined removes it. */
@@ -70,11 +72,15 @@ class MemoryStore implements MemoryDatabase {
     }
   }
 
-  async write(ops: readonly WriteOp[], { sync }: { readonly sync: boolean }): Promise<void> {
+  async write(ops: readonly WriteOp[]): Promise<void> {
+    this.writeUnsynced(ops)
+    this.#unsynced = []
+  }
+
+  writeUnsynced(ops: readonly WriteOp[]): void {
     this.#assertOpen()
     const changes = ops.map((op): Change => [toLatin1(op.key), op.type === 'put' ? toLatin1(op.value) : undefined])
     this.#unsynced.push(changes.map(([key, stored]) => [key, this.#set(key, stored)]))
-    if (sync) this.#unsynced = []
   }
 
   async compact(_range?: KeyRange): Promise<void> {
@@ -98,15 +104,8 @@ class MemoryStore implements MemoryDatabase {
     this.#closed = false
   }
 
-  snapshot(of: 'synced' | 'written' = 'synced'): MemoryDatabase {
-    const rows: Rows = new Map(this.#rows)
-    for (const undos of of === 'synced' ? this.#unsynced.toReversed() : []) {
-      for (const [key, before] of undos.toReversed()) {
-        if (before === undefined) rows.delete(key)
-        else rows.set(key, before)
-      }
-    }
-    return new MemoryStore(rows)
+  snapshot(): MemoryDatabase {
+    return new MemoryStore(new Map(this.#rows))
   }
 
   keys(): Uint8Array[] {

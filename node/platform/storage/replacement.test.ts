@@ -37,7 +37,6 @@ const fill = (database: Database, mark: number): Promise<void> =>
       value: new Uint8Array(bytes).fill(mark),
       isLasting: true,
     })),
-    { sync: true },
   )
 
 async function marksIn(store: string): Promise<string> {

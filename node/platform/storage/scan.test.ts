@@ -10,7 +10,6 @@ import { openLevelDatabase } from './level-database.ts'
 import { storeLimits } from './limits.ts'
 import { createMemoryDatabase } from './memory-database.ts'
 
-const synced = { sync: true }
 const range = rangeOf(prefixes.stateRow)
 const key = (...values: number[]) => Uint8Array.of(prefixes.stateRow, ...values)
 const put = (key: Uint8Array, value: Uint8Array, isLasting = false): WriteOp => ({ type: 'put', key, value, isLasting })
@@ -32,12 +31,12 @@ describe('LevelDB keeps one version of a row, so that it cannot bring an older o
   test('while a scan is open', () =>
     withStore(async database => {
       setPageRows(1)
-      await database.write([put(key(1), Uint8Array.of(0)), put(key(2), Uint8Array.of(0))], synced)
+      await database.write([put(key(1), Uint8Array.of(0)), put(key(2), Uint8Array.of(0))])
       await database.compact()
       const scan = database.iterate(range)[Symbol.asyncIterator]()
       await scan.next()
       for (let version = 1; version <= 10; version++)
-        await database.write([put(key(2), new Uint8Array(100_000).fill(version))], synced)
+        await database.write([put(key(2), new Uint8Array(100_000).fill(version))])
       await database.compact()
       expect(await database.approximateSize()).toBeLessThan(200_000)
       expect((await scan.next()).value).toEqual([key(2), Uint8Array.of(0)])
@@ -55,8 +54,8 @@ describe('LevelDB keeps one version of a row, so that it cannot bring an older o
         return Object.assign(real, { nextv: (size: number) => slowDisk.then(() => nextv(size)) }) as never
       })
       const scanned = rowsOf(database)
-      await database.write([put(key(1), Uint8Array.of(1))], synced)
-      const second = next === 'batch' ? database.write([put(key(2), Uint8Array.of(2))], synced) : database.compact()
+      await database.write([put(key(1), Uint8Array.of(1))])
+      const second = next === 'batch' ? database.write([put(key(2), Uint8Array.of(2))]) : database.compact()
       const done = second.then(() => events.push(next))
       // Another store shows that there was time enough for the write.
       await withStore(other => other.compact())
@@ -89,7 +88,7 @@ describe('a scan shows the moment of its first step', () => {
   test('whatever is written between and during its pages', () =>
     withStore(async database => {
       const model = createMemoryDatabase()
-      const write = (ops: WriteOp[]) => Promise.all([database.write(ops, synced), model.write(ops, synced)])
+      const write = (ops: WriteOp[]) => Promise.all([database.write(ops), model.write(ops)])
       const property = fc.property(
         fc.integer({ min: 1, max: 4 }),
         fc.array(someOp, { minLength: 10, maxLength: 30 }),
@@ -120,10 +119,10 @@ describe('a scan shows the moment of its first step', () => {
     withStore(async database => {
       const at = (place: number) => put(key(reverse ? 255 - place : place), Uint8Array.of(place))
       setPageRows(1)
-      await database.write([at(0), at(1)], synced)
+      await database.write([at(0), at(1)])
       const reads = vi.spyOn(Level.prototype, 'iterator')
       const added = Array.from({ length: 50 }, (_, i) => at(2 + i))
-      for await (const _row of database.iterate({ ...range, reverse })) await database.write(added, synced)
+      for await (const _row of database.iterate({ ...range, reverse })) await database.write(added)
       expect(reads.mock.calls.length).toBeLessThan(5)
     }),
   )
@@ -132,11 +131,11 @@ describe('a scan shows the moment of its first step', () => {
     withStore(async database => {
       const large = (fill: number) => new Uint8Array(storeLimits.readAheadBytes).fill(fill)
       setPageRows(1)
-      await database.write([put(key(1), large(1), true), put(key(2), large(2), true)], synced)
+      await database.write([put(key(1), large(1), true), put(key(2), large(2), true)])
       const fills = []
       for await (const [, value] of database.iterate(range)) {
         fills.push(value.at(-1))
-        await database.write([put(key(2), large(3), true)], synced)
+        await database.write([put(key(2), large(3), true)])
       }
       expect(fills).toEqual([1, 2])
     }))

@@ -27,9 +27,7 @@ async function makeStore(location: string, copy: string): Promise<Uint8Array> {
       const draft = tree.final.fork()
       for (let row = 0; row < 3; row++) draft.put(String.fromCharCode(round, row), Uint8Array.of(block, row, 7, 7))
       const { ops, written } = tree.commit(draft.seal())
-      await database.write([...ops, { type: 'put', key: blockKey(2 * round + block), value: genesisHash }], {
-        sync: true,
-      })
+      await database.write([...ops, { type: 'put', key: blockKey(2 * round + block), value: genesisHash }])
       written()
     }
     root = tree.final.root

@@ -27,7 +27,7 @@ const valuesOf = (...puts: Put[]): string[] => puts.map(({ value }) => textOf(va
 async function written(folder: string, ...ops: WriteOp[]): Promise<string[]> {
   const database = await openLevelDatabase(folder, { genesisHash })
   try {
-    for (const op of ops) await database.write([op], { sync: true })
+    for (const op of ops) await database.write([op])
     return (await rowsOf(database, rangeOf(prefixes.block))).map(([, value]) => textOf(value))
   } finally {
     await database.close()
@@ -133,7 +133,7 @@ test('values with the short pointers of format 10 are read and verified, beside 
     onTestFinished(() => void vi.restoreAllMocks())
     const [old, more] = [[lasting(1), lasting(2)], lasting(3)]
     const first = await openLevelDatabase(folder, { genesisHash })
-    await first.write(old, { sync: true }).finally(() => first.close())
+    await first.write(old).finally(() => first.close())
     const likePointer = lasting(4, 18)
     expect(await written(folder, more, likePointer)).toEqual(valuesOf(...old, more, likePointer))
     await checkStore(folder, genesisHash)

@@ -8,7 +8,7 @@ export const kept = (database: Database): Database => ({
   get: key => database.get(key),
   has: key => database.has(key),
   iterate: options => database.iterate(options),
-  write: (ops, options) => nextTurn().then(() => database.write(ops, options)),
+  write: ops => nextTurn().then(() => database.write(ops)),
   compact: range => database.compact(range),
   approximateSize: () => database.approximateSize(),
   close: () => nextTurn(),
@@ -24,9 +24,9 @@ export function dyingAt(database: Database, write: number, reaches: boolean): Da
   let writes = 0
   return {
     ...kept(database),
-    async write(ops, options) {
+    async write(ops) {
       const nth = ++writes
-      if (nth < write || (nth === write && reaches)) await database.write(ops, options)
+      if (nth < write || (nth === write && reaches)) await database.write(ops)
       if (nth < write) return
       // leave time to notice what happens before its write is on disk
       await pause(deathMs)

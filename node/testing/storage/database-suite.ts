@@ -7,7 +7,6 @@ import { prefixes, rangeOf } from '../../platform/storage/keys.ts'
 const bytes = (...values: number[]): Uint8Array => Uint8Array.from(values)
 const put = (key: Uint8Array, value: Uint8Array): WriteOp => ({ type: 'put', key, value })
 const del = (key: Uint8Array): WriteOp => ({ type: 'delete', key })
-const synced = { sync: true }
 
 /** Returns the rows of a range, without the database's internal ones. */
 export async function rowsOf(database: Database, options: IterateOptions = rangeOf(prefixes.stateRow)) {
@@ -27,7 +26,7 @@ export function describeDatabase(
     const key = (...values: number[]): Uint8Array => bytes(prefixes.stateRow, ...values)
 
     test('what was written is read, what was not is undefined, and the empty value is a value', async database => {
-      await database.write([put(key(1), bytes(7, 8)), put(key(2), bytes())], synced)
+      await database.write([put(key(1), bytes(7, 8)), put(key(2), bytes())])
       expect(database.get(key(1))).toEqual(bytes(7, 8))
       expect(database.get(key(2))).toEqual(bytes())
       expect(database.get(key(3))).toBeUndefined()
@@ -35,8 +34,8 @@ export function describeDatabase(
     })
 
     test('overwriting and deleting: the last change of a batch counts', async database => {
-      await database.write([put(key(1), bytes(1)), put(key(2), bytes(1))], { sync: false })
-      await database.write([put(key(1), bytes(2)), put(key(1), bytes(3)), del(key(2)), del(key(9))], synced)
+      await database.write([put(key(1), bytes(1)), put(key(2), bytes(1))])
+      await database.write([put(key(1), bytes(2)), put(key(1), bytes(3)), del(key(2)), del(key(9))])
       expect(database.get(key(1))).toEqual(bytes(3))
       expect(database.get(key(2))).toBeUndefined()
       expect(await rowsOf(database)).toEqual([[key(1), bytes(3)]])
@@ -44,16 +43,14 @@ export function describeDatabase(
 
     test('writes under way at once are applied in the order of the calls', async database => {
       await Promise.all(
-        Array.from({ length: 50 }, (_, i) =>
-          database.write([put(key(0), bytes(i)), put(key(1, i), bytes(i))], { sync: i % 7 === 0 }),
-        ),
+        Array.from({ length: 50 }, (_, i) => database.write([put(key(0), bytes(i)), put(key(1, i), bytes(i))])),
       )
       expect(database.get(key(0))).toEqual(bytes(49))
       expect(await rowsOf(database)).toHaveLength(51)
     })
 
     test('a value that its reader changes stays as it is in the store', async database => {
-      await database.write([put(key(1), bytes(1, 2, 3))], synced)
+      await database.write([put(key(1), bytes(1, 2, 3))])
       database.get(key(1))?.fill(9)
       expect(database.get(key(1))).toEqual(bytes(1, 2, 3))
     })
@@ -66,12 +63,8 @@ export function describeDatabase(
           fc.array(shortKey, { maxLength: 20 }),
           fc.record({ gte: shortKey, lt: shortKey, reverse: fc.boolean(), limit: fc.integer({ min: 1, max: 8 }) }),
           async (keys, options) => {
-            for await (const [old] of database.iterate(rangeOf(prefixes.stateRow)))
-              await database.write([del(old)], { sync: false })
-            await database.write(
-              keys.map(key => put(key, key)),
-              { sync: false },
-            )
+            for await (const [old] of database.iterate(rangeOf(prefixes.stateRow))) await database.write([del(old)])
+            await database.write(keys.map(key => put(key, key)))
             const [from, to] = [text(options.gte), text(options.lt)]
             const expected = [...new Set(keys.map(text))].filter(key => key >= from && key < to).sort()
             if (options.reverse) expected.reverse()
@@ -85,11 +78,11 @@ export function describeDatabase(
     })
 
     test('an iteration shows the rows of its first step, and may be left early', async database => {
-      await database.write([put(key(1), bytes(1)), put(key(2), bytes(2)), put(key(3), bytes(3))], synced)
+      await database.write([put(key(1), bytes(1)), put(key(2), bytes(2)), put(key(3), bytes(3))])
       const seen: Uint8Array[] = []
       for await (const [found] of database.iterate(rangeOf(prefixes.stateRow))) {
         seen.push(found)
-        await database.write([del(key(2)), put(key(4), bytes(4))], { sync: false })
+        await database.write([del(key(2)), put(key(4), bytes(4))])
       }
       expect(seen).toEqual([key(1), key(2), key(3)])
       for await (const [found] of database.iterate(rangeOf(prefixes.stateRow))) {
@@ -100,16 +93,16 @@ export function describeDatabase(
 
     test('compaction and size', async database => {
       const big = new Uint8Array(100_000).map((_, i) => (i * 7919) >>> 3)
-      await database.write([put(key(1), big)], synced)
+      await database.write([put(key(1), big)])
       await database.compact()
       expect(await database.approximateSize()).toBeGreaterThan(90_000)
-      await database.write([del(key(1))], synced)
+      await database.write([del(key(1))])
       await database.compact(wholeRange)
       expect(await database.approximateSize()).toBeLessThan(10_000)
     })
 
     test('a scan that is cut off by closing has stopped, and reports no damage', async database => {
-      await database.write([put(key(1), bytes(1))], synced)
+      await database.write([put(key(1), bytes(1))])
       const scan = async (): Promise<void> => {
         for await (const _row of database.iterate({ gte: key(1), lt: key(2) })) await database.close()
       }
@@ -117,12 +110,12 @@ export function describeDatabase(
     })
 
     test('after close everything is refused; writes under way are finished first', async database => {
-      const writing = database.write([put(key(1), bytes(1))], synced)
+      const writing = database.write([put(key(1), bytes(1))])
       await database.close()
       await writing
       const stopped = expect.objectContaining({ code: 'stopped' })
       expect(() => database.get(key(1))).toThrow(stopped)
-      await expect(database.write([], synced)).rejects.toThrow(stopped)
+      await expect(database.write([])).rejects.toThrow(stopped)
       await expect(rowsOf(database)).rejects.toThrow(stopped)
     })
   })

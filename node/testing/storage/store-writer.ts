@@ -16,7 +16,7 @@ try {
   for (let number = 1; ; number++) {
     const value = new Uint8Array(1000).fill(number)
     const ops = [blockKey(number), newestVotesKey(number % 4)].map(key => ({ type: 'put', key, value }) as const)
-    await database.write(ops, { sync: true })
+    await database.write(ops)
     report(String(number))
   }
 } catch (error) {

@@ -27,7 +27,7 @@ it('keeps one pair of large proposals against a validator, also after a restart'
     })
     const keeper = await EvidenceKeeper.open(database)
     const evidence = { type: 'proposals', validator: 0, first: first!, second: second! } as const
-    await database.write(keeper.equivocation(evidence, epoch), { sync: true })
+    await database.write(keeper.equivocation(evidence, epoch))
   }
   expect(await listEvidence(database)).toMatchObject([{ guilty: 'v1', epoch: 2, key: toHex(publicKey) }])
 })

@@ -123,7 +123,7 @@ describe('a validator whose store was lost', () => {
     await net.status(2, at => at.state === 'suspended')
     await net.stopValidator(2)
     const database = await openLevelDatabase(net.storeOf(2), { genesisHash: bytesOfHex(net.network) })
-    await database.write([allowRejoin()], { sync: true }).finally(() => database.close())
+    await database.write([allowRejoin()]).finally(() => database.close())
     await net.start(2)
     // the other two decide nothing without it
     const { reason } = await net.status(2, at => at.state === 'suspended')
@@ -151,7 +151,7 @@ describe('a validator whose store was lost', () => {
     await net.status(3, at => at.state === 'suspended')
     await net.stopValidator(3)
     const database = await openLevelDatabase(net.storeOf(3), { genesisHash: bytesOfHex(net.network) })
-    await database.write([allowRejoin()], { sync: true })
+    await database.write([allowRejoin()])
     await database.close()
     await net.start(3)
     const done = (async () => {
@@ -205,7 +205,7 @@ describe('a store', () => {
     await net.stopValidator(0)
     // change one answer in the store; nothing reads it at startup
     const database = await openLevelDatabase(net.storeOf(0), { genesisHash: bytesOfHex(net.network) })
-    await database.write([{ type: 'put', key: answerKey(signed.digest), value: new Uint8Array(3) }], { sync: true })
+    await database.write([{ type: 'put', key: answerKey(signed.digest), value: new Uint8Array(3) }])
     await database.close()
     await net.start(0)
     const running = net.validator(0)

@@ -34,7 +34,7 @@ const plain = (value: unknown): unknown =>
 async function reread(...writes: readonly WalEntry[][]): Promise<unknown[]> {
   const database = createMemoryDatabase()
   const wal = new WriteAheadLog()
-  for (const entries of writes) await database.write(wal.operations(entries), { sync: true })
+  for (const entries of writes) await database.write(wal.operations(entries))
   return (plain(await new WriteAheadLog().restore(database)) as { type: string }[]).sort((a, b) =>
     a.type < b.type ? -1 : 1,
   )
@@ -57,7 +57,7 @@ describe('the WAL', () => {
 
   it('does not skip an entry of an unknown kind, which may be a vote', async () => {
     const database = createMemoryDatabase()
-    await database.write([{ type: 'put', key: walKey(3, 240), value: Uint8Array.of(1) }], { sync: true })
+    await database.write([{ type: 'put', key: walKey(3, 240), value: Uint8Array.of(1) }])
     await expect(new WriteAheadLog().restore(database)).rejects.toThrow('no journal entry has the tag 240')
   })
 
@@ -85,10 +85,10 @@ describe('the WAL', () => {
     const database = createMemoryDatabase()
     const written = new WriteAheadLog()
     const entries = [3, 4, 5].map((view): WalEntry => ({ type: 'ownVote', vote: voteOf('notarize', view) }))
-    await database.write(written.operations(entries), { sync: true })
+    await database.write(written.operations(entries))
     const wal = new WriteAheadLog()
     await wal.restore(database)
-    await database.write(wal.prune(5), { sync: true })
+    await database.write(wal.prune(5))
     expect(await new WriteAheadLog().restore(database)).toHaveLength(1)
     expect(wal.prune(5)).toEqual([])
   })

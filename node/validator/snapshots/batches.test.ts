@@ -191,7 +191,7 @@ describe('what somebody has changed', () => {
     await checkRows(database, genesis, () => {})
     for (const damage of [...keys.map(changed), ...keys.map(key => ({ type: 'delete', key }) as const)]) {
       const damaged = database.snapshot()
-      await damaged.write([damage], { sync: true })
+      await damaged.write([damage])
       await expect(checkRows(damaged, genesis, () => {})).rejects.toMatchObject({ code: 'store_corrupt' })
     }
   })

@@ -32,7 +32,7 @@ export class Batches {
 
   async #begin(): Promise<void> {
     await this.#written
-    this.#written = this.#database.write(this.#operations, { sync: true })
+    this.#written = this.#database.write(this.#operations)
     // The next call reports a failure. If the caller gives up before, nobody needs to know.
     this.#written.catch(() => {})
     this.#operations = []

@@ -27,7 +27,7 @@ async function fill(database: Database, tree: StateTree, rows: number): Promise<
     const draft = tree.final.fork()
     for (let index = start; index < Math.min(rows, start + 10_000); index++) draft.put(keyOfRow(index), makeRow(index))
     const { ops, written } = tree.commit(draft.seal())
-    await database.write(ops, { sync: false })
+    await database.write(ops)
     written()
   }
 }
@@ -61,7 +61,7 @@ async function update(database: Database, tree: StateTree, rows: number, seed: n
     const rooted = performance.now()
     const { ops, written } = tree.commit(view)
     const committed = performance.now()
-    await database.write(ops, { sync: true })
+    await database.write(ops)
     written()
     times.readUs += read - start
     times.rootUs += rooted - read

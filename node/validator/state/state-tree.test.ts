@@ -50,7 +50,7 @@ function extend(view: StateView, rows: Iterable<[number, number]>): StateView {
 
 async function commit(database: MemoryDatabase, tree: StateTree, view: StateView): Promise<void> {
   const { ops, written } = tree.commit(view)
-  await database.write(ops, { sync: true })
+  await database.write(ops)
   written()
 }
 
@@ -150,7 +150,7 @@ describe('overlays', () => {
             live = live.filter(each => !lost.includes(each))
             for (const { view } of lost) expect(() => view.get(toKey(1))).toThrow('neither final nor a descendant')
             // The batch may reach the disk before or after the state is read again.
-            const store = async (): Promise<void> => database.write(ops, { sync: true }).then(written)
+            const store = async (): Promise<void> => database.write(ops).then(written)
             writing = writing.then(store)
             if (!late) await writing
           }
@@ -227,7 +227,7 @@ describe('deferred pages', () => {
       const changed = database.get(key)!.map((byte, at) => (at === 40 ? byte ^ 1 : byte))
       for (const value of [undefined, changed, new Uint8Array(0)]) {
         const lying = database.snapshot()
-        await lying.write([value ? { type: 'put', key, value } : { type: 'delete', key }], { sync: true })
+        await lying.write([value ? { type: 'put', key, value } : { type: 'delete', key }])
         expect(() => createStateTree(lying, tree.final.root).final.get(toKey(0))).toThrow(CorruptionError)
         await expect(verifyState(lying, tree.final.root)).rejects.toThrow(CorruptionError)
       }
@@ -281,7 +281,7 @@ describe('a database that lies', () => {
       for (const value of [undefined, other, changed, new Uint8Array(0)]) {
         const lying = database.snapshot()
         // the checksum is new, so only the tree can notice the change
-        await lying.write([value === undefined ? { type: 'delete', key } : { type: 'put', key, value }], { sync: true })
+        await lying.write([value === undefined ? { type: 'delete', key } : { type: 'put', key, value }])
         if (Buffer.compare(sound.get(key)!, value ?? Buffer.from('none')) === 0) continue
         expect(readAll(lying, root)).toBeGreaterThan(0)
         await expect(verifyState(lying, root)).rejects.toThrow(CorruptionError)
@@ -320,9 +320,7 @@ describe('a database that lies', () => {
         [255, 255],
       ]) {
         const stray = database.snapshot()
-        await stray.write([{ type: 'put', key: Uint8Array.of(prefix, ...suffix), value: Uint8Array.of(1) }], {
-          sync: true,
-        })
+        await stray.write([{ type: 'put', key: Uint8Array.of(prefix, ...suffix), value: Uint8Array.of(1) }])
         await expect(verifyState(stray, root)).rejects.toThrow(/stray/)
       }
     }

@@ -51,7 +51,7 @@ async function catchUp(
       executor,
       fetcher,
       signatures: new SignatureVerifier(home.network, validatorKeys(genesis)),
-      write: operations => home.database.write(operations, { sync: true }),
+      write: operations => home.database.write(operations),
       committing: () => [],
       committed: () => {},
       fetched: () => {},

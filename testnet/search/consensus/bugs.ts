@@ -46,13 +46,7 @@ export const consensusBugs: readonly ConsensusBug[] = [
   {
     name: 'journal-unsynced',
     summary: 'the journal is written but not synced before messages go out',
-    patches: [
-      change(
-        'node/validator/replica/replica.ts',
-        'await home.database.write(operations, { sync: true })',
-        'await home.database.write(operations, { sync: !BUG })',
-      ),
-    ],
+    patches: [change('node/validator/home.ts', "'hex'), onDamage })", "'hex'), onDamage, isCache: BUG })")],
   },
   {
     name: 'body-not-persisted',
@@ -73,7 +67,7 @@ export const consensusBugs: readonly ConsensusBug[] = [
       change(
         'node/validator/replica/executor.ts',
         'for (const operation of state.ops) operations.push(operation)',
-        'if (BUG) void this.#options.database.write(state.ops, { sync: true })\nelse for (const operation of state.ops) operations.push(operation)',
+        'if (BUG) void this.#options.database.write(state.ops)\nelse for (const operation of state.ops) operations.push(operation)',
       ),
     ],
   },

@@ -196,7 +196,7 @@ export class Validator implements End {
   /** An operator allows the store to sign again, although it lost votes. */
   async allowRejoin(): Promise<void> {
     const { database } = await openHome(this.#folder, this.#world.genesis)
-    await database.write([allowRejoin()], { sync: true })
+    await database.write([allowRejoin()])
     await database.close()
   }
 
@@ -287,7 +287,7 @@ export class Validator implements End {
 
   /** What is on its disk at this moment. */
   get storedRows(): Database {
-    return storeIn(this.#folder)!.rows.snapshot('written')
+    return storeIn(this.#folder)!.rows.snapshot()
   }
 
   get isListed(): boolean {

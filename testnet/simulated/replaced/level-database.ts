@@ -11,30 +11,27 @@ import { currentIncarnation, currentScheduler } from '../scheduler.ts'
 import { StoredDatabase, storeFile, storeIn } from '../stores.ts'
 import { resolve } from './path.ts'
 
-/** Milliseconds until a write without a sync is handed to the system. */
+/** Milliseconds until a cache's write, which has no sync, is handed to the system. */
 const unsyncedMs = 0.05
-
-interface Write {
-  readonly ops: readonly WriteOp[]
-  readonly sync: boolean
-}
 
 class OpenDatabase implements LevelDatabase {
   readonly location: string
   readonly opened = { files: 1, tableBytesVerified: 0, tableBytesSkipped: 0, tornLog: false }
   readonly #stored: StoredDatabase
+  readonly #syncs: boolean
   readonly #incarnation = currentIncarnation()
-  readonly #waiting: (Write & { done(): void; fail(error: MupibError): void })[] = []
+  readonly #waiting: { readonly ops: readonly WriteOp[]; done(): void; fail(error: MupibError): void }[] = []
   /** The batch that is begun and not on the disk. */
-  #underWay: Write | undefined
+  #underWay: readonly WriteOp[] | undefined
   #failure: MupibError | undefined
   /** A write whose sync failed, but which the next process will find on disk anyway. */
-  #unconfirmed: Write['ops'] | undefined
+  #unconfirmed: readonly WriteOp[] | undefined
   #closed: Promise<void> | undefined
 
-  constructor(location: string, stored: StoredDatabase) {
+  constructor(location: string, stored: StoredDatabase, isCache: boolean) {
     this.location = location
     this.#stored = stored
+    this.#syncs = !isCache
     stored.owner = this.#incarnation
     this.#incarnation?.onEnd(() => this.#breakOff())
   }
@@ -74,12 +71,12 @@ class OpenDatabase implements LevelDatabase {
     )
   }
 
-  write(ops: readonly WriteOp[], { sync }: { readonly sync: boolean }): Promise<void> {
+  write(ops: readonly WriteOp[]): Promise<void> {
     return new Promise((done, fail) => {
       this.#assertOpen()
       this.#incarnation?.step()
       if (this.#incarnation) this.#incarnation.writing += 1
-      this.#waiting.push({ ops, sync, done, fail })
+      this.#waiting.push({ ops, done, fail })
       if (!this.#underWay) this.#writeWaiting()
     })
   }
@@ -91,8 +88,8 @@ class OpenDatabase implements LevelDatabase {
   #writeWaiting(): void {
     const scheduler = currentScheduler()!
     const joined = this.#waiting.splice(0)
-    const batch = { ops: joined.flatMap(({ ops }) => ops), sync: joined.some(({ sync }) => sync) }
-    const endsAt = Math.max(scheduler.now, this.#stored.stalledUntil) + (batch.sync ? scheduler.syncMs : unsyncedMs)
+    const batch = joined.flatMap(({ ops }) => ops)
+    const endsAt = Math.max(scheduler.now, this.#stored.stalledUntil) + (this.#syncs ? scheduler.syncMs : unsyncedMs)
     this.#underWay = batch
     scheduler.after(endsAt - scheduler.now, this.#incarnation, () => {
       this.#underWay = undefined
@@ -106,12 +103,12 @@ class OpenDatabase implements LevelDatabase {
     })
   }
 
-  #apply({ ops, sync }: Write): void {
+  #apply(ops: readonly WriteOp[]): void {
     const { fault } = this.#stored
     if (fault === 'store_write_failed' && !this.#failure && currentScheduler()!.random.chance(0.5))
       this.#unconfirmed = ops
     if (fault) this.#failure ??= new MupibError(fault, `the store ${this.location} cannot be written`)
-    if (!this.#failure) void this.#stored.write(ops, sync)
+    if (!this.#failure) this.#stored.write(ops, this.#syncs)
   }
 
   /** The process ended: the batch that it had begun may have reached the disk. */
@@ -121,7 +118,7 @@ class OpenDatabase implements LevelDatabase {
   }
 
   #release(): void {
-    if (this.#unconfirmed) void this.#stored.write(this.#unconfirmed, false)
+    if (this.#unconfirmed) this.#stored.write(this.#unconfirmed, false)
     this.#unconfirmed = undefined
     this.#stored.owner = undefined
   }
@@ -138,7 +135,7 @@ class OpenDatabase implements LevelDatabase {
   }
 
   async #finish(): Promise<void> {
-    if (this.#underWay) await this.write([], { sync: false }).catch(() => {})
+    if (this.#underWay) await this.write([]).catch(() => {})
     this.#release()
   }
 
@@ -149,7 +146,7 @@ class OpenDatabase implements LevelDatabase {
 
 export async function openLevelDatabase(
   location: string,
-  { genesisHash, createIfMissing = true }: OpenOptions,
+  { genesisHash, createIfMissing = true, isCache = false }: OpenOptions,
 ): Promise<LevelDatabase> {
   const folder = resolve(location)
   const files = worldFiles()
@@ -166,7 +163,7 @@ export async function openLevelDatabase(
     files.makeFolder(folder, 0o700)
     files.write(`${folder}/${storeFile}`, Buffer.alloc(0)).attachment = stored
   }
-  return new OpenDatabase(location, stored)
+  return new OpenDatabase(location, stored, isCache)
 }
 
 export async function checkStore(location: string, genesisHash: Uint8Array) {

@@ -43,7 +43,7 @@ export async function inMemory(dir: string) {
     const rows = await rowsOf(database)
     return async () => {
       database = createMemoryDatabase()
-      await database.write(rows, { sync: true })
+      await database.write(rows)
     }
   }
   await (await backUp())()

@@ -39,7 +39,7 @@ const logged: { readonly kind: string; readonly [field: string]: unknown }[] = [
 
 /** Where the bank's writes go. A test changes it while the bank runs, because a start has no fixed number of writes. */
 let disk: Database = database
-const store: Database = { ...kept(database), write: (ops, options) => disk.write(ops, options) }
+const store: Database = { ...kept(database), write: ops => disk.write(ops) }
 
 const openBank = (options: Partial<BankOptions> = {}): Promise<Bank> =>
   Bank.open({
@@ -379,7 +379,7 @@ describe('a channel that is paid out', () => {
     await channelsAt(bank).book.close(party.channel, party.byVendor(1))
     const files = new ChannelStore(database)
     const file = files.file(party.channel)!
-    await database.write(files.putFile({ ...file, due: 1 }, file), { sync: true })
+    await database.write(files.putFile({ ...file, due: 1 }, file))
     const closes = (): number => net.ledger.order.filter(({ kind }) => kind === 'channelClose').length
     const before = closes()
     await reopen()

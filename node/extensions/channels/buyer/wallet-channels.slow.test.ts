@@ -413,7 +413,7 @@ describe('a channel of a wallet', () => {
     await channels.close(channel, { form: 'client', index: 0, client: signClose(channel, 'client', 0, key) })
     const store = await openChannelStore(openVendorHome(pair.world.net.dir, 'kiosk'))
     await store.drop(channel)
-    await store.database.write([tables.certified.delete([channel])], { sync: true })
+    await store.database.write([tables.certified.delete([channel])])
     await store.close()
     const { promise: told, resolve: tell } = Promise.withResolvers()
     const { news } = ChannelLedger.prototype
@@ -787,7 +787,7 @@ describe('a channel of a wallet', () => {
     onTestFinished(() => store.close())
     expect(await store.unsettled()).toEqual([open])
     const rows = [tables.unsettledIsComplete.delete([]), tables.unsettled.delete([open])]
-    await store.database.write(rows, { sync: false })
+    await store.database.write(rows)
     expect(await store.unsettled()).toEqual([open])
   })
 

@@ -40,10 +40,7 @@ async function createNews() {
       const before = store.file(channel)
       const step = learn(signedChannel(channel, terms, signatures, undefined), status)
       if (!step || step === 'contradiction') throw new Error('no step')
-      await database.write(
-        [...store.putFile({ ...step.file, place }, before), store.putProof(channel, 'open', answer)],
-        { sync: true },
-      )
+      await database.write([...store.putFile({ ...step.file, place }, before), store.putProof(channel, 'open', answer)])
     }
     return { channel, put }
   }
@@ -76,7 +73,7 @@ it('tells of a step that seems to have the place of the one before, since no pro
   await put({ height: 5, index: 1 })
   const before = store.file(channel)!
   const closing = { ...before, status: { ...before.status!, state: 'closing' as const } }
-  await database.write(store.putFile(closing, before), { sync: true })
+  await database.write(store.putFile(closing, before))
   const states: string[] = []
   for await (const { state } of store.news(vendor.publicKey, 0, 5)) states.push(state)
   expect(states).toEqual(['closing'])

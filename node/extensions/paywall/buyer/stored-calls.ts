@@ -68,8 +68,8 @@ export class StoredCalls {
     return tables.unansweredCalls.delete([entry])
   }
 
-  /** Never rejects, and does not sync. If the row stays, an equal request may get this call's response once more. */
+  /** Never rejects. If the row stays, an equal request may get this call's response once more. */
   dropUnansweredCall(entry: number): Promise<void> {
-    return this.#database.write([this.deleteUnansweredCall(entry)], { sync: false }).catch(() => {})
+    return this.#database.write([this.deleteUnansweredCall(entry)]).catch(() => {})
   }
 }

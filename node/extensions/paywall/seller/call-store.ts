@@ -115,32 +115,37 @@ export class CallStore {
     return tables.key.get(this.#database, [key])?.name
   }
 
-  /** Stores a marker with a sync. It stays at least until the payment's deadline, after which the till refuses the payment. */
+  /** Stores a marker. It stays at least until the payment's deadline, after which the till refuses the payment. */
   putMarker(digest: Digest, marker: Marker, deadline: number, key?: Digest): Promise<void> {
     const end = deadline + this.#till.home.genesis.timing.driftMs + this.#keepMs
     const rows = [tables.marker.put([digest], marker), tables.markerByEnd.put([end, digest], true)]
-    return this.#write(key ? [...rows, ...keyRows(key, digest, end)] : rows, true)
+    return this.#write(key ? [...rows, ...keyRows(key, digest, end)] : rows)
   }
 
-  /** Stores with a sync that a call on a tab has used up its key, and the call's response if a repeat may get that. */
-  async putTabCall(key: Digest, name: string, response?: StoredResponse, rerunsLeft = 0): Promise<void> {
-    if (response) await this.putResponse(rowOf(name), response, false)
-    await this.#write(keyRows(key, name, Date.now() + this.#keepMs, rerunsLeft), true)
+  /** Stores that a call on a tab has used up its key, and the call's response if a repeat may get that. */
+  putTabCall(key: Digest, name: string, response?: StoredResponse, rerunsLeft = 0): Promise<void> {
+    const rows = keyRows(key, name, Date.now() + this.#keepMs, rerunsLeft)
+    return this.#write(response ? [...this.responseRows(rowOf(name), response), ...rows] : rows)
   }
 
   /** Uses up one rerun of the download that a tab has paid under a key. Returns false if there is none. */
   async takeRerun(key: Digest): Promise<boolean> {
     const { name, end, rerunsLeft } = tables.key.get(this.#database, [key])!
-    if (rerunsLeft) await this.#write(keyRows(key, name, end, rerunsLeft - 1), true)
+    if (rerunsLeft) await this.#write(keyRows(key, name, end, rerunsLeft - 1))
     return rerunsLeft !== undefined
   }
 
-  /** Stores a response. Without `sync`, the next synced write makes it durable, such as that of its sale. */
-  async putResponse(digest: Digest, response: StoredResponse, sync: boolean): Promise<void> {
+  putResponse(digest: Digest, response: StoredResponse): Promise<void> {
+    return this.#write(this.responseRows(digest, response))
+  }
+
+  /** Returns the rows that store a response. They hold a running sum, so the caller must write them before any await. */
+  responseRows(digest: Digest, response: StoredResponse): WriteOp[] {
     const size = response.body.length + JSON.stringify(response.headers).length + overheadBytes
     const rows = [tables.response.put([digest], response), tables.responseByTime.put([Date.now(), digest], size)]
-    await this.#write([...rows, this.#count(size)], sync)
+    rows.push(this.#count(size))
     if (this.#responseBytes > this.#till.home.own.responses.storeBytes) void this.sweep()
+    return rows
   }
 
   /** Deletes what is too old, and the oldest responses while there are too many bytes of them. Never rejects. */
@@ -164,7 +169,7 @@ export class CallStore {
       deletions.push(tables.responseByTime.delete(key), tables.response.delete([key[1]]))
       freed += size
     }
-    if (freed > 0) await this.#write([...deletions, this.#count(-freed)], false)
+    if (freed > 0) await this.#write([...deletions, this.#count(-freed)])
     return freed > 0
   }
 
@@ -175,7 +180,7 @@ export class CallStore {
       // A key whose first call was not charged may belong to a later call by now, and then has a later end.
       (tables.key.get(this.#database, [id])?.end === end ? tables.key : tables.marker).delete([id]),
     ])
-    if (ended.length > 0) await this.#write(deletions, false)
+    if (ended.length > 0) await this.#write(deletions)
     return ended.length > 0
   }
 
@@ -184,7 +189,7 @@ export class CallStore {
     return tables.responseBytes.put([], this.#responseBytes)
   }
 
-  #write(operations: readonly WriteOp[], sync: boolean): Promise<void> {
-    return this.#till.failStop.guard(this.#database.write(operations, { sync }))
+  #write(operations: readonly WriteOp[]): Promise<void> {
+    return this.#till.failStop.guard(this.#database.write(operations))
   }
 }

@@ -2,6 +2,7 @@ import { once } from 'node:events'
 import { text } from 'node:stream/consumers'
 import express from 'express'
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest'
+import { requireSodium } from '../../../../proto/crypto/sodium.ts'
 import { MupibError } from '../../../../proto/errors.ts'
 import { encodeHeader, headerNames } from '../../../../proto/x402/headers.ts'
 import { itemOf } from '../../../../proto/x402/item.ts'
@@ -36,7 +37,7 @@ async function seller(own = {}) {
       const dying = dyingAt(database, write, reaches)
       // The tables of sales and of calls. The till also notes what it learns of members, at times of its own.
       const isOfCall = ({ key }) => [0x50, 0x51, 0x57, 0x59].includes(key[0])
-      self.store.write = (ops, options) => (ops.some(isOfCall) ? dying : database).write(ops, options)
+      self.store.write = ops => (ops.some(isOfCall) ? dying : database).write(ops)
     },
     async start() {
       await self.served?.stop().catch(() => {})
@@ -76,7 +77,7 @@ describe('a paid call', () => {
     },
   )
 
-  // The writes of a call: marker, response, sale, the auditor's answer.
+  // The writes of a call: marker, the sale with its response, the auditor's answer.
   it.each([
     [1, false, '200 paid', 1],
     [1, true, '402 not_charged interrupted', 0],
@@ -84,7 +85,6 @@ describe('a paid call', () => {
     [2, true, '200 paid', 1],
     [3, false, '200 paid', 1],
     [3, true, '200 paid', 1],
-    [4, false, '200 paid', 1],
   ])('whose seller dies at write %i (stored: %s) ends as %s (PW2, PW3)', async (write, reaches, summary, runs) => {
     const kiosk = await seller()
     kiosk.dieAt(write, reaches)
@@ -92,7 +92,7 @@ describe('a paid call', () => {
     const before = shop.auditor.presented.size
     const lost = send()
     await kiosk.served.till.failed.catch(() => {})
-    expect(shop.auditor.presented.size - before).toBe(write === 4 ? 1 : 0)
+    expect(shop.auditor.presented.size - before).toBe(write === 3 ? 1 : 0)
     await kiosk.start()
     expect((await lost).status).toBe(503)
     const repeat = await send()
@@ -125,7 +125,7 @@ describe('a paid call', () => {
   )
 
   it.each([
-    ['/a', 3],
+    ['/a', 2],
     ['/first', 4],
   ])('to %s asks for a repeat if write %i fails, because it may be charged', async (path, write) => {
     const kiosk = await seller()
@@ -140,9 +140,11 @@ describe('a paid call', () => {
     expect([await (await send()).text(), kiosk.runs]).toEqual(['run 1', 1])
   })
 
-  it('is not presented if its response was stored and its deadline passes before the repeat (PW3)', async () => {
+  it('is not presented if an earlier release stored only its response, and its deadline has passed (PW3)', async () => {
     const kiosk = await seller()
     kiosk.dieAt(2, true)
+    const { store } = kiosk.served.till
+    store.putSale = (_sale, response) => store.database.write(response)
     const { send } = await shop.prepare(`${kiosk.url}/a`)
     expect((await send()).status).toBe(503)
     await kiosk.start()
@@ -252,6 +254,32 @@ describe('a paid call', () => {
     }
     await expect(send()).rejects.toThrow('fetch failed')
     expect([summaryOf(await send()), bodies]).toEqual([summary, expected])
+  })
+
+  it('keeps its response if its buyer gives the payment to the till while the handler runs', async () => {
+    const kiosk = await seller()
+    const check = vi.spyOn(kiosk.served.till.parts.sales, 'check')
+    kiosk.work = () => kiosk.served.till.parts.sales.take(check.mock.calls[0][1]).then(() => 200)
+    const { send } = await shop.prepare(`${kiosk.url}/a`)
+    for (const _ of [1, 2]) expect(await (await send()).text()).toBe('run 1')
+  })
+
+  it("has its holder's signature verified once, and again for a repeat that could make the sale", async () => {
+    const kiosk = await seller()
+    const verify = vi.spyOn(requireSodium(), 'crypto_sign_verify_detached')
+    onTestFinished(() => verify.mockRestore())
+    const { sales } = kiosk.served.till.parts
+    const check = vi.spyOn(sales, 'check')
+    // The handler fails, so this payment is checked and makes no sale.
+    kiosk.work = async () => 500
+    await shop.pay(`${kiosk.url}/a`)
+    const [digest, { certificate, payment }] = check.mock.calls[0]
+    const forged = { certificate, payment: { ...payment, signature: new Uint8Array(64) } }
+    await expect(sales.create(digest, forged)).rejects.toMatchObject({ fields: { reason: 'holder_signature' } })
+    kiosk.work = async () => 200
+    expect(summaryOf(await shop.pay(`${kiosk.url}/a`))).toBe('200 paid')
+    const { signature } = check.mock.calls[1][1].payment
+    expect(verify.mock.calls.filter(([checked]) => checked === signature)).toHaveLength(1)
   })
 
   it('is stored and presented although its buyer has left', async () => {

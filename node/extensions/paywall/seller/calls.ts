@@ -28,6 +28,7 @@ import { isOutcomeUnknown, toMupibError } from '../../../platform/runtime/errors
 import { createLru } from '../../../platform/runtime/lru.ts'
 import { stoppedError } from '../../../platform/runtime/mutex.ts'
 import { atMost } from '../../../platform/runtime/timers.ts'
+import type { WriteOp } from '../../../platform/storage/database.ts'
 import type { SaleAnswer } from '../../../till/json.ts'
 import { isOpen } from '../../../till/rules.ts'
 import type { SaleTerms } from '../../../till/sales.ts'
@@ -242,8 +243,7 @@ export class Calls {
     if (status >= 400 || failure) return this.#giveUp(call, failure ?? 'handler_failed')
     if (produced.isDownload) await this.#mark(call, { stage: 'paying', place, rerunsLeft: rerunsMax })
     if (response === undefined) return this.#presentStream(call, isAwaited)
-    await this.store.putResponse(call.digest, response, false)
-    return this.present(call, response)
+    return (await this.#handToTill(call, response)) ?? this.#verdict(call, response)
   }
 
   /** No repeat could fetch a stream, so it is held back for as long as its buyer waits. */
@@ -277,7 +277,7 @@ export class Calls {
     // A rerun may fail, or answer a range. No later repeat must get that in place of the download.
     if (rerunsLeft) return outcome
     if (isDownload) await mark('paying', rerunsMax)
-    if (response) await this.store.putResponse(call.digest, response, true)
+    if (response) await this.store.putResponse(call.digest, response)
     return { ...outcome, response }
   }
 
@@ -300,19 +300,31 @@ export class Calls {
     if (marker.failure) return { kind: 'not_charged', reason: marker.failure }
     if (marker.stage === 'paying') return this.#payThenRun(call, ask, marker, handler)
     const response = this.store.response(call.digest)
-    // A stream leaves a sale and no response. With neither, the handler was interrupted before it had succeeded.
+    // A stream leaves a sale and no response, and an earlier release could leave a response and no sale. With neither,
+    // the handler was interrupted before it had succeeded.
     const hasSucceeded = response !== undefined || this.#till.sales.find(call.digest) !== undefined
     return hasSucceeded ? this.present(call, response) : { kind: 'not_charged', reason: 'interrupted' }
   }
 
-  /** Hands the payment to the till, which presents it. Returns an outcome only if the till no longer takes it. */
-  async #handToTill(call: Call): Promise<Outcome | undefined> {
+  /**
+   * Hands the payment to the till, which stores it in one batch with a new response, and then presents it (PW3). Returns
+   * an outcome only if the till no longer takes the payment.
+   */
+  async #handToTill(call: Call, response?: StoredResponse): Promise<Outcome | undefined> {
+    let unstored = response
+    const rows = (): WriteOp[] => {
+      unstored = undefined
+      return response ? this.store.responseRows(call.digest, response) : []
+    }
     // `Sales.check` has verified the tokens' signatures, and the digest covers them.
     const terms = { ...withoutCatalogue, checkTokens: false }
     const reason = await this.#till.sales
-      .create(call.digest, call, terms, call.unsealed)
+      .create(call.digest, call, terms, { unsealed: call.unsealed, rows })
       .then(() => undefined, reasonOf)
-    return reason === undefined ? undefined : this.#giveUp(call, reason)
+    if (reason !== undefined) return this.#giveUp(call, reason)
+    // The sale existed already, because the buyer gave the payment to the till itself while the handler ran.
+    if (unstored) await this.store.putResponse(call.digest, unstored)
+    return undefined
   }
 
   /** Waits a while for the auditor's final answer. */

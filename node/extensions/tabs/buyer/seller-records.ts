@@ -53,6 +53,6 @@ export class SellerRecords {
     const hasOverclaimed = before.hasOverclaimed || tab.isOverclaimed
     const record = { hasOverclaimed, earlyCloses: tab.isEarly ? before.earlyCloses + 1 : 0 }
     this.#known.set(vendor, record)
-    return this.#database.write([sellers.put([vendor], record)], { sync: true })
+    return this.#database.write([sellers.put([vendor], record)])
   }
 }
