@@ -221,8 +221,8 @@ describe('the layers in docs/architecture.md', () => {
 })
 
 describe('the groups of commands', () => {
-  it('load no database, certificates or network before a command needs them', async () => {
-    const groups = sources.filter(file => path.basename(file) === 'commands.ts')
+  async function loadedBy(name: string) {
+    const groups = sources.filter(file => /^(cli|testnet)\//.test(file) && path.basename(file) === name)
     const { metafile } = await build({
       entryPoints: groups,
       bundle: true,
@@ -238,10 +238,19 @@ describe('the groups of commands', () => {
     for (const file of reached)
       for (const { path: imported, kind } of metafile.inputs[file]?.imports ?? [])
         if (kind !== 'dynamic-import') reached.add(imported)
-    expect(reached).toContain('commander')
-    expect(
-      [...reached].filter(file => /^(level|fastify|libp2p|protobufjs.*|@peculiar.*|@libp2p.*)$/.test(file)),
-    ).toEqual([])
+    return [...reached]
+  }
+
+  it('load no database, certificates or network before a command needs them', async () => {
+    const loaded = await loadedBy('commands.ts')
+    expect(loaded).toContain('commander')
+    expect(loaded.filter(file => /^(level|fastify|libp2p|protobufjs.*|@peculiar.*|@libp2p.*)$/.test(file))).toEqual([])
+  })
+
+  it('load no server to call a running service', async () => {
+    const loaded = await loadedBy('operations.ts')
+    expect(loaded).toContain('node/bank/api/operations.ts')
+    expect(loaded).not.toContain('fastify')
   })
 })
 

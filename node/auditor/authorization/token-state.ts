@@ -9,7 +9,7 @@ import { limits } from '../../../proto/limits.ts'
 import { banksOf } from '../../../proto/payment/serial.ts'
 import { parseSerial } from '../../../proto/serial.ts'
 import { auditorRequests } from '../../party/requests/auditor.ts'
-import { callerOf, handle } from '../../platform/http/server.ts'
+import { callerOf, handle } from '../../platform/http/handler.ts'
 import type { Auditor } from '../auditor.ts'
 import { signedOf, transactionsOf } from '../store.ts'
 

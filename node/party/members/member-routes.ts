@@ -5,7 +5,7 @@
 import type { FastifyInstance } from 'fastify'
 import { toHex } from '../../../proto/bytes.ts'
 import { encodeRecordAnswer } from '../../../proto/wire/client-messages.ts'
-import { handle } from '../../platform/http/server.ts'
+import { handle } from '../../platform/http/handler.ts'
 import { atMost } from '../../platform/runtime/timers.ts'
 import { chartersPerPage, memberRequests } from '../requests/members.ts'
 import { authorityKinds, type MemberRegistry } from './member-registry.ts'

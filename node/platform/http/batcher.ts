@@ -3,9 +3,9 @@
 import { MupibError } from '../../../proto/errors.ts'
 import { tokensToCheck } from '../../../proto/payment/payment.ts'
 import { errorIn } from './client.ts'
+import { requestError } from './handler.ts'
 import type { CertificateChecks } from './identity.ts'
 import { refusalCost } from './rate-limit.ts'
-import { requestError } from './server.ts'
 
 interface Waiting<T, R> {
   readonly item: T

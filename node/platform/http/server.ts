@@ -1,25 +1,19 @@
 // The HTTP service of a party: JSON, signed requests and replies, errors with stable codes, run.json while it is
 // ready, a graceful stop. A route is only for the party's own operator unless its `access` says otherwise.
 
-import Fastify, {
-  type FastifyContextConfig,
-  type FastifyInstance,
-  type FastifyReply,
-  type FastifyRequest,
-} from 'fastify'
-import type { Certificate } from '../../../proto/certificates.ts'
-import { MupibError } from '../../../proto/errors.ts'
+import Fastify, { type FastifyInstance, type FastifyRequest } from 'fastify'
 import { toJson } from '../../../proto/formatting.ts'
-import { ownFaults, toMupibError } from '../runtime/errors.ts'
+import { toMupibError } from '../runtime/errors.ts'
 import { removeRunFile, writeRunFile } from '../runtime/run-file.ts'
 import { shutDown } from '../runtime/shut-down.ts'
 import { allowWalletPages } from './cors.ts'
+import { requestError } from './handler.ts'
 import { boundConnections, httpServerOptions } from './http-server.ts'
 import type { CertificateChecks, Identity } from './identity.ts'
 import { type HttpAddress, listenAsService, listenAt } from './listening.ts'
 import { RequestAdmission } from './rate-limit.ts'
-import { bodyLimits, type DeclaredRequest, type HttpCall, type RequestShape } from './request.ts'
-import { route, schemaFault, type ValueOf } from './schemas.ts'
+import { bodyLimits } from './request.ts'
+import { schemaFault } from './schemas.ts'
 import { signReply } from './signed-http.ts'
 import type { ServerLog } from './tls.ts'
 
@@ -27,91 +21,6 @@ import type { ServerLog } from './tls.ts'
 export interface ServerOptions {
   readonly identity: Identity
   readonly checks: CertificateChecks
-}
-
-/** A request as its handler gets it, with the types that follow from its schemas. */
-type Received<Shape extends RequestShape> = FastifyRequest<{
-  Params: ValueOf<Shape['params']>
-  Querystring: ValueOf<Shape['query']>
-  Body: Shape extends { isDecoded: true } ? unknown : ValueOf<Shape['body']>
-}>
-
-/** Adds the route of a declared request (request.ts). `config` has what only the service knows, such as the cost. */
-export function handle<Shape extends RequestShape>(
-  server: FastifyInstance,
-  declared: DeclaredRequest<Shape>,
-  handler: (request: Received<Shape>, reply: FastifyReply) => unknown,
-  config: FastifyContextConfig = {},
-): void {
-  const { at, summary, access, isScan, params, query, body, isDecoded, bodyLimit, answer } = declared
-  const [method, url] = at.split(' ') as [HttpCall[0], string]
-  const schema = route(summary, answer, {
-    ...(params && { params }),
-    ...(query && { querystring: query }),
-    ...(body && { body }),
-  })
-  server.route({
-    method,
-    url,
-    config: { access, ...(isScan && { isScan }), ...(isDecoded && { description: schema }), ...config },
-    ...(!isDecoded && { schema }),
-    ...(bodyLimit && { bodyLimit }),
-    handler: handler as never,
-  })
-}
-
-const statusOf = (error: MupibError): number => {
-  switch (error.code) {
-    case 'not_found':
-    case 'undecided':
-    case 'no_account':
-      return 404
-    case 'bad_signature':
-    case 'bad_certificate':
-    case 'certificate_dead':
-      return 401
-    case 'wrong_role':
-    case 'permission':
-      return 403
-    case 'pruned':
-      return 410
-    case 'too_large':
-      return 413
-    case 'conflict':
-    case 'name_taken':
-    case 'insufficient_funds':
-    case 'too_early':
-    case 'too_late':
-    case 'already_settled':
-    case 'claim_low':
-    case 'not_refundable':
-    case 'account_frozen':
-    case 'account_closed':
-    case 'not_empty':
-    case 'unknown_cursor':
-      return 409
-    case 'rate_limited':
-      return 429
-    case 'unreachable':
-    case 'timeout':
-    case 'stopped':
-    case 'too_many_files':
-    case 'not_owner':
-      return 503
-    default:
-      return ownFaults.includes(error.code) ? 500 : 400
-  }
-}
-
-/** Converts a handler's error to a reply. */
-export function requestError(error: unknown): { status: number; failure: MupibError } {
-  const status = (error as { statusCode?: unknown }).statusCode
-  if (error instanceof MupibError || typeof status !== 'number' || status >= 500) {
-    const failure = toMupibError(error)
-    return { status: statusOf(failure), failure }
-  }
-  const code = status === 413 ? 'too_large' : status === 404 ? 'not_found' : 'bad_input'
-  return { status, failure: new MupibError(code, (error as Error).message) }
 }
 
 /** Creates a server without routes. Every reply goes through `toJson`, and is signed if the request was. */
@@ -167,12 +76,6 @@ export function createServer({ identity, checks }: ServerOptions): FastifyInstan
   // the hooks refuse unknown routes
   server.setNotFoundHandler(() => {})
   return server
-}
-
-/** Returns the caller of a route that is not open to anybody. */
-export function callerOf(request: FastifyRequest): Certificate {
-  if (!request.caller) throw new MupibError('bad_signature', 'the request is not signed')
-  return request.caller
 }
 
 /** Listens and returns the address. Throws `port_taken`, `permission`, `bad_config`. */

@@ -13,8 +13,9 @@ import type { Role } from '../../../proto/records.ts'
 import { rootsOf } from '../../../proto/testing/charters.ts'
 import { digestOfName, keyOf } from '../../../proto/testing/fixtures.ts'
 import { ownService, signedCall } from './client.ts'
+import { callerOf } from './handler.ts'
 import { CertificateChecks, type Identity } from './identity.ts'
-import { callerOf, createServer } from './server.ts'
+import { createServer } from './server.ts'
 import { announcedBytes, signRequest, verifyReply } from './signed-http.ts'
 
 const network = digestOfName('network')
