@@ -41,6 +41,20 @@ beforeAll(() => {
 
 afterAll(() => fs.rmSync(root, { recursive: true }))
 
+it('builds a program that loads no undici with node:http, and that keeps its compiled code beside it', async () => {
+  write(
+    'main.ts',
+    `import { STATUS_CODES } from 'node:http'
+    export const main = () => console.log(STATUS_CODES[402], process.moduleLoadList.some(name => name.includes('undici')))`,
+  )
+  expect(await run('mupib.js')).toBe('Payment Required true')
+  await run('build.js')
+  expect(await run('mupib.js')).toBe('Payment Required false')
+  expect(fs.globSync('.build/*/cli/compile-cache/*/*', { cwd: root })).not.toEqual([])
+  fs.rmSync(path.join(root, '.build'), { recursive: true })
+  write('main.ts', mainOf('first'))
+})
+
 it('runs from the build while that is of the sources as they are, and from the sources otherwise', async () => {
   expect(await run('mupib.js', 'a')).toBe('first beside late a false')
   await Promise.all([run('build.js'), run('build.js')])

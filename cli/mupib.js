@@ -1,7 +1,9 @@
 #!/usr/bin/env node
 // The bin: runs the built program, or the sources where they changed since.
 import { writeSync } from 'node:fs'
+import { enableCompileCache, registerHooks } from 'node:module'
 import * as net from 'node:net'
+import { fileURLToPath } from 'node:url'
 import { freshBuild } from './built.js'
 import { oldNodeError } from './supported.js'
 
@@ -22,6 +24,18 @@ if (oldNodeError) refuse(oldNodeError)
 net.setDefaultAutoSelectFamilyAttemptTimeout(2_500)
 
 const built = freshBuild('cli/main.ts')
-if (built && process.env.MUPIB_DEBUG) process.setSourceMapsEnabled(true)
+if (built) {
+  // Node runs what it finds in this cache, so it lies beside the build: whoever can write there could change the program anyway.
+  enableCompileCache(fileURLToPath(new URL('compile-cache', built)))
+  // The chunks of a build import each other about a thousand times, and Node would ask the file system about each import.
+  const folder = new URL('..', built).href
+  registerHooks({
+    resolve: (name, context, next) =>
+      /^\.[./]*\/chunk-\w{8}\.js$/.test(name) && context.parentURL.startsWith(folder)
+        ? { url: new URL(name, context.parentURL).href, format: 'module', shortCircuit: true }
+        : next(name, context),
+  })
+  if (process.env.MUPIB_DEBUG) process.setSourceMapsEnabled(true)
+}
 const { main } = await import(built ?? './main.ts')
 await main(process.argv)

@@ -6,8 +6,9 @@
 // party's text as markup.
 import { randomBytes, timingSafeEqual } from 'node:crypto'
 import Fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest } from 'fastify'
+import { requestError } from '../../node/platform/http/handler.ts'
 import { boundConnections, checkSource, httpServerOptions } from '../../node/platform/http/http-server.ts'
-import { listen, requestError } from '../../node/platform/http/server.ts'
+import { listen } from '../../node/platform/http/server.ts'
 import { sha256 } from '../../proto/crypto/hash.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { toJson } from '../../proto/formatting.ts'
