@@ -127,6 +127,7 @@ export class Members {
 
   /** Returns the number of a record by which it was. */
   revocationOf(fingerprint: Digest): number | undefined {
+    if (this.#revoked.size === 0) return undefined
     const revoked = this.#ofSameKey(fingerprint).find(other => this.#revoked.has(other.fingerprint))
     return this.#revoked.get(revoked?.fingerprint ?? fingerprint)
   }

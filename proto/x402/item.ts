@@ -2,8 +2,9 @@
 // brings the payment, so the payment is worth nothing for another method, URL or body. The auditor keeps what the buyer
 // has signed, so the buyer signs the item in sealed form.
 
-import { toHex, Writer } from '../bytes.ts'
-import { type Digest, sha256 } from '../crypto/hash.ts'
+import { Writer } from '../bytes.ts'
+import { type Digest, sha256Hex } from '../crypto/hash.ts'
+import { passing } from '../memory/slab.ts'
 
 /** A request as the seller sees it. */
 export interface BoundRequest {
@@ -21,9 +22,9 @@ const hashBytes = 20
 
 /** Returns the item for a request, such as `GET /articles/7 3f…`. Query and body are only in the hash at its end. */
 export function itemOf({ method, url, path, body }: BoundRequest): string {
-  const hash = sha256(new Writer().text(method).text(url).fixed(sha256(body), 32).finish())
+  const hash = sha256Hex(new Writer().text(method).text(url).digest(sha256Hex(body)).finish(passing))
   const readable = `${method.slice(0, methodCharsMax)} ${path.slice(0, pathCharsMax)}`.replace(/[^ -~]/g, '?')
-  return `${readable} ${toHex(hash.subarray(0, hashBytes))}`
+  return `${readable} ${hash.slice(0, 2 * hashBytes)}`
 }
 
 /** What buyer and seller keep beside a payment. Either can show it in a dispute, to prove what the sealed item means. */
@@ -35,4 +36,4 @@ export interface UnsealedItem {
 
 /** Returns the item as a buyer signs it, such as `call 9b…`. Without the salt, nobody can test a guess at the request. */
 export const sealedItem = ({ item, salt }: UnsealedItem): string =>
-  `call ${toHex(sha256(new Writer().digest(salt).text(item).finish()).subarray(0, hashBytes))}`
+  `call ${sha256Hex(new Writer().digest(salt).text(item).finish(passing)).slice(0, 2 * hashBytes)}`

@@ -11,6 +11,7 @@ import { signatureBytes } from '../crypto/keys.ts'
 import { MupibError } from '../errors.ts'
 import { FieldReader } from '../field-reader.ts'
 import { limits } from '../limits.ts'
+import { passing } from '../memory/slab.ts'
 import { informationDigest, informationLimits } from '../payment/information.ts'
 import type { UserPayment } from '../payment/payment.ts'
 import { isName } from '../records.ts'
@@ -99,7 +100,7 @@ export function payloadOf({ certificate, payment, secret }: CallPayment): { read
   writer.fixed(payment.holder, holderBytes).text(payment.auditor).u64(payment.time)
   writer.fixed(payment.signature, signatureBytes).text(vendor).text(item).u64(price)
   writer.fixed(bytesOfHex(nonce), informationLimits.nonceBytes).u64(deadline)
-  return { payment: toBase64(writeTokens(writer, payment.tokens).finish()) }
+  return { payment: toBase64(writeTokens(writer, payment.tokens).finish(passing)) }
 }
 
 /** Reads what `payloadOf` returned. Checks no signature. Throws `malformed`, `too_large`, `trailing_bytes`. */

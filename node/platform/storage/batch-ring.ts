@@ -1,5 +1,6 @@
 // Every batch writes its number into a ring of markers, so that a batch missing in the middle is noticed at the next
 // start. (A batch missing at the end looks as if it was never written; the checks of log files deal with that.)
+import { Writer } from '../../../proto/bytes.ts'
 import type { Database, WriteOp } from './database.ts'
 import { CorruptionError } from './errors.ts'
 import { batchMarkerKey, prefixes, rangeOf } from './keys.ts'
@@ -7,8 +8,7 @@ import { storeLimits } from './limits.ts'
 
 /** Returns the marker of batch `number`, counted from 1. */
 export function batchMarker(number: number): WriteOp {
-  const value = new Uint8Array(8)
-  new DataView(value.buffer).setBigUint64(0, BigInt(number))
+  const value = new Writer(8).u64(number).finish()
   return { type: 'put', key: batchMarkerKey(number % storeLimits.batchRing), value }
 }
 

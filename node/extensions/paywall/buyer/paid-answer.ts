@@ -15,8 +15,12 @@ export interface PaidAnswer {
   readonly report: PaymentResponse | undefined
 }
 
+/** Without a reason, `fetch` would make an error with a stack for each response that is discarded. */
+const unread = new Error('the response is not needed')
+
 /** Frees the connection of a response that nobody will read. */
-export const discard = async (response: Response | undefined): Promise<void> => response?.body?.cancel().catch(() => {})
+export const discard = async (response: Response | undefined): Promise<void> =>
+  response?.body?.cancel(unread).catch(() => {})
 
 /** Returns what a response reports about this payment. A header that cannot be read counts as a missing one. */
 export function reportOn({ digest }: PaymentEntry, { headers }: Response): PaymentResponse | undefined {

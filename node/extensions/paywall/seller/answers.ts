@@ -99,7 +99,8 @@ export function unpaidAnswer(seller: Seller, demand: Demand): StoredResponse {
   }
   const hint = `mupib fetch URL ${flags}`
   const message = `${vendor} asks ${priceText} for this call`
-  return errorAnswer(402, new MupibError('payment_required', message, { hint, price, vendor }), terms)
+  // Every paid call begins with this answer, and a MupibError would take the time to record a stack.
+  return jsonAnswer(402, { error: { code: 'payment_required', message, hint, price, vendor } }, terms)
 }
 
 /** Returns the header PAYMENT-RESPONSE. */

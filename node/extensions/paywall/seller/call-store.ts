@@ -6,6 +6,7 @@
 
 import { Reader, Writer } from '../../../../proto/bytes.ts'
 import { type Digest, sha256Hex } from '../../../../proto/crypto/hash.ts'
+import { passing } from '../../../../proto/memory/slab.ts'
 import { type Codec, codec, column, table } from '../../../party/table.ts'
 import { SingleFlight } from '../../../platform/runtime/mutex.ts'
 import type { Values } from '../../../platform/runtime/settings/table.ts'
@@ -43,7 +44,8 @@ export interface Marker {
 }
 
 const responseCodec: Codec<StoredResponse> = {
-  encode: ({ status, headers, body }) => new Writer().u16(status).text(JSON.stringify(headers)).bytes(body).finish(),
+  encode: ({ status, headers, body }) =>
+    new Writer().u16(status).text(JSON.stringify(headers)).bytes(body).finish(passing),
   decode(row) {
     const reader = new Reader(row)
     return { status: reader.u16(), headers: JSON.parse(reader.text(row.length)), body: reader.bytes(row.length) }

@@ -18,9 +18,10 @@
 // passed.
 
 import { setTimeout as pause } from 'node:timers/promises'
-import { toHex } from '../../../../proto/bytes.ts'
+import { toBase64, toHex } from '../../../../proto/bytes.ts'
 import { type Digest, sha256Hex } from '../../../../proto/crypto/hash.ts'
 import { MupibError, transientCodes } from '../../../../proto/errors.ts'
+import { certificateBytes } from '../../../../proto/payment/certificate-text.ts'
 import { paymentDigest, type UserPayment } from '../../../../proto/payment/payment.ts'
 import { sealedItem, type UnsealedItem } from '../../../../proto/x402/item.ts'
 import type { CallPayment } from '../../../../proto/x402/payload.ts'
@@ -132,7 +133,9 @@ export class Calls {
     })
   }
 
-  callOf({ certificate, payment, secret }: CallPayment, item: string, key: string | undefined): Call {
+  callOf({ certificate: der, payment, secret }: CallPayment, item: string, key: string | undefined): Call {
+    // All calls of a buyer get the same array, so that the till hashes it and looks it up in its store only once.
+    const certificate = certificateBytes(toBase64(der))
     const [digest, user] = [paymentDigest(this.#till.home.network, payment), toHex(payment.holder)]
     const unsealed = { item, salt: sha256Hex(secret) }
     const namesItem = [sealedItem(unsealed), item].includes(payment.details.item)

@@ -26,6 +26,9 @@ const escapes = /%([0-9a-f]{2})|%u([0-9a-f]{4})/gi
 /** How often a path may be percent-encoded. Each time multiplies its spellings. */
 const decodingsMax = 4
 
+/** Matches a path that every server reads in the same way, as nearly all are. */
+const plainPath = /^(?:\/[\w-][\w.-]*)+$/
+
 function checked(text: string): string {
   if (/[\\\p{Cc}]/u.test(text)) throw ambiguous('it has a backslash or a control character')
   return text
@@ -57,6 +60,7 @@ function textsOf(bytes: string): string[] {
  * `ambiguous_path`.
  */
 export function spellingsOf(path: string): string[] {
+  if (plainPath.test(path)) return [path.toLowerCase()]
   if (path.includes('#')) throw ambiguous('it has a #')
   checked(path.replace(/[\x80-\xff]/g, ''))
   const texts = new Set<string>()
@@ -119,6 +123,7 @@ function cutsOf(path: string): Segments[] {
 
 /** Returns the ways in which servers may read a path, the normal one first. Throws `ambiguous_path`. */
 export function readingsOf(path: string): string[] {
+  if (plainPath.test(path)) return [path.toLowerCase()]
   if (!path.startsWith('/')) throw ambiguous('it does not begin with a slash')
   const readings = spellingsOf(path)
     .flatMap(cutsOf)

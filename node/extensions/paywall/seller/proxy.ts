@@ -91,7 +91,8 @@ class Forwarded {
     if (payment) payment.signal.addEventListener('abort', () => this.#buyerLeft())
     else response.on('close', () => this.#abandon())
     if (tokens) outgoing.end(tokens.body)
-    else request.pipe(outgoing)
+    else if (headers['content-length'] || headers['transfer-encoding']) request.pipe(outgoing)
+    else outgoing.end()
   }
 
   /** `pipe` would stop when the buyer leaves, but a paid response has to be stored for its repeat. */

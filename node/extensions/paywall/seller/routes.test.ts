@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { resolveDots, splitTarget } from './paths.ts'
+import { readingsOf, resolveDots, spellingsOf, splitTarget } from './paths.ts'
 import { Routes } from './routes.ts'
 
 const names = ['GET /api/*', 'GET /api/premium', 'POST /users/:id/ask', '/files/*.pdf', 'get /Café']
@@ -99,3 +99,11 @@ it('resolves dots for an upstream, and changes no other path', () => {
   const paths = ['/a/../B/%41', '/a/%2e/b/..', '/..', '//a/%41/']
   expect(paths.map(resolveDots)).toEqual(['/B/%41', '/a/', '/', '//a/%41/'])
 })
+
+it.each(['/A', '/a-b/C_1/d.e..', '/a/.', '/a/..', '/a/.b', '/a/', '/a//b', '/a;b', '/a\xc3\x89'])(
+  'reads %j like the same path with an encoded letter',
+  path => {
+    const encoded = `/%${path.charCodeAt(1).toString(16)}${path.slice(2)}`
+    expect([readingsOf(path), spellingsOf(path)]).toEqual([readingsOf(encoded), spellingsOf(encoded)])
+  },
+)
