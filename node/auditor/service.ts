@@ -25,13 +25,15 @@ import { trustJson } from './reports/reports.ts'
 /** Creates the routes of an auditor. */
 export function createAuditorServer(auditor: Auditor, options: ServerOptions): FastifyInstance {
   const server = createServer(options)
+  // By vendor: the authorization that it was sent last, in the form of `newest`. The store has that one for certain.
+  const lastSent = new Map<string, string>()
   // An auditor on an old copy of its store must stop before it answers a till: see `newest` in party/requests/auditor.ts.
   server.addHook<{ Querystring: { newest?: unknown } }>('preValidation', async ({ caller, query: { newest } }) => {
-    if (caller?.role === 'vendor' && typeof newest === 'string')
+    if (caller?.role === 'vendor' && typeof newest === 'string' && newest !== lastSent.get(caller.name))
       await auditor.storeCheck.checkNewest(caller.name, newest)
   })
   addOpenApiRoute(server, `auditor ${auditor.home.name}`)
-  addPaymentRoutes(server, auditor)
+  addPaymentRoutes(server, auditor, lastSent)
   addReturnRoute(server, auditor)
   addDisputeRoutes(server, auditor)
   addOperationRoutes(server, auditorOperations, auditor)
@@ -41,7 +43,7 @@ export function createAuditorServer(auditor: Auditor, options: ServerOptions): F
   return server
 }
 
-function addPaymentRoutes(server: FastifyInstance, auditor: Auditor): void {
+function addPaymentRoutes(server: FastifyInstance, auditor: Auditor, lastSent: Map<string, string>): void {
   const { intake, home } = auditor
   handle(
     server,
@@ -49,7 +51,10 @@ function addPaymentRoutes(server: FastifyInstance, auditor: Auditor): void {
     request =>
       answerEach(request.body, async payment => {
         const presented = { ...presentedOf(auditor, payment), askedAt: request.signed!.facts.time }
-        return answerJson(auditor, await intake.present(presented, callerOf(request)))
+        const vendor = callerOf(request)
+        const answer = answerJson(auditor, await intake.present(presented, vendor))
+        lastSent.set(vendor.name, answer.authorization.signature + answer.authorization.content)
+        return answer
       }),
     { cost: body => costOfEach(body, auditor.checks) },
   )

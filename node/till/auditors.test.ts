@@ -69,3 +69,15 @@ it.each<[string, Call, number, string]>([
   await Promise.allSettled(calls)
   expect(opened).toBe(most)
 })
+
+it('has its newest authorization looked up only if the auditor did not just send it', async () => {
+  const world = await PartyWorld.start()
+  onTestFinished(() => world.close())
+  const auditor = await world.auditor(20)
+  await world.till('kiosk')
+  const wallet = await world.wallet('alice', 3)
+  await wallet.withdraw(3)
+  const checkNewest = vi.spyOn(auditor.storeCheck, 'checkNewest')
+  for (const item of ['a', 'b', 'c']) await wallet.pay({ vendor: 'kiosk', item, price: 1n })
+  expect(checkNewest).not.toHaveBeenCalled()
+})

@@ -30,7 +30,6 @@ export async function sendPayment(
   withReceipt?: readonly WriteOp[],
 ): Promise<PaidAnswer> {
   const backoff = createBackoff({ firstMs: 250, capMs: 2_000 })
-  const signal = request.signal ?? new AbortController().signal
   // The first error response without a report. A gateway may have made it, or a handler behind the middleware of the x402
   // packages, which adds no header to a failure. Only a repeat can tell.
   let doubtful: Response | undefined
@@ -41,7 +40,7 @@ export async function sendPayment(
     if (++failures === attemptsMax) throw await undecided(wallet, request, call, error)
   }
   try {
-    for (; ; await backoff.pause(signal)) {
+    for (; ; await backoff.pause(request.signal ?? new AbortController().signal)) {
       const answer = await sendOnce(wallet, request, call, withReceipt).catch(countFailure)
       if (!answer) continue
       const { response, report, entry } = answer
