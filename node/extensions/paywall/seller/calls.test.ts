@@ -256,6 +256,16 @@ describe('a paid call', () => {
     expect([summaryOf(await send()), bodies]).toEqual([summary, expected])
   })
 
+  it('takes three writes, and its response is in the batch of its sale', async () => {
+    const kiosk = await seller()
+    const write = vi.spyOn(kiosk.store, 'write')
+    await shop.pay(`${kiosk.url}/a`)
+    const tables = write.mock.calls.map(([ops]) =>
+      [0x57, 0x50, 0x59, 0x51].filter(of => ops.some(op => op.key[0] === of)),
+    )
+    expect(tables.filter(written => written.length > 0)).toEqual([[0x57], [0x50, 0x59, 0x51], [0x51]])
+  })
+
   it('keeps its response if its buyer gives the payment to the till while the handler runs', async () => {
     const kiosk = await seller()
     const check = vi.spyOn(kiosk.served.till.parts.sales, 'check')

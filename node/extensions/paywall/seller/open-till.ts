@@ -96,8 +96,10 @@ export async function publicTill({ home, till, tabs }: OpenVendor, options: Publ
   const seller = new Seller({ ...till.parts, home, tabs }, onWarning)
   const events = new EventEmitter<TillEvents>()
   const listening = Promise.withResolvers<void>()
+  let hasHadTurn = false
+  void listening.promise.then(() => (hasHadTurn = true))
   const announce = (sale: StoredSale): void => {
-    if (sale.state !== 'delivered') return
+    if (sale.state !== 'delivered' || (hasHadTurn && events.listenerCount('sale') === 0)) return
     const { number, payment, time, user, item, price } = saleToJson(sale)
     const via = seller.calls.store.marker(payment) ? 'paywall' : 'till'
     // An exception in a listener belongs to the application, and must not pass through the till.
