@@ -2,6 +2,7 @@
 // wherever it begins, holds more than the budget's amount.
 // U12 A payment for an HTTP call counts against budgets from the write that stores it until the auditor rejects it.
 
+import { assert } from '../../../../proto/errors.ts'
 import { codec, column, table } from '../../../party/table.ts'
 import type { WriteOp } from '../../../platform/storage/database.ts'
 import type { KeyRange } from '../../../platform/storage/keys.ts'
@@ -25,17 +26,35 @@ export const firstMinuteOf = (period: Budget['per']): number => minuteOf(Date.no
 /** Minutes since 1970 → the sum of the payments for HTTP calls that were signed then, and not rejected. */
 export const spendingTable = table(0x69, [column.number], codec.json<bigint, string>({ from: BigInt }))
 
+/** What was spent from a minute on. */
+interface Total {
+  readonly first: number
+  spent: bigint
+}
+
+/** The total of each period that a budget has named, so that a command need not add up a month's minutes. */
+const totalsTable = table(
+  0x6c,
+  [],
+  codec.json<Map<Budget['per'], Total>, [Budget['per'], number, string][]>({
+    to: totals => [...totals].map(([period, { first, spent }]) => [period, first, String(spent)]),
+    from: rows => new Map(rows.map(([period, first, spent]) => [period, { first, spent: BigInt(spent) }])),
+  }),
+)
+
 /** Returns the rows that are too old to count against any budget. */
 export const oldSpendingRange = (): KeyRange => spendingTable.range({ before: [firstMinuteOf('month')] })
 
 export class Spending {
   readonly #state: WalletState
-  /** By minutes since 1970. It has every minute from `#loadedFrom` on, and those that have changed lately. */
-  readonly #sums = new Map<number, bigint>()
-  #loadedFrom = Number.POSITIVE_INFINITY
+  /** The minutes that have changed since the wallet was opened. The store shows a change only once it is on disk. */
+  readonly #changed = new Map<number, bigint>()
+  /** Every change of a minute changes these in the same write. */
+  readonly #totals: Map<Budget['per'], Total>
 
   constructor(state: WalletState) {
     this.#state = state
+    this.#totals = totalsTable.get(state.store.database, []) ?? new Map()
   }
 
   /** Counts a new payment for an HTTP call, and takes a rejected one out again (U12). The caller writes the result. */
@@ -48,24 +67,38 @@ export class Spending {
     return entry.state === 'declined' && wasCounted ? this.add(entry.time, -price) : []
   }
 
-  /** Reads what `spentIn` needs for a period. A wallet without a budget never reads its spending. */
+  /** Brings a period's total so close to the present that `spentIn` is cheap. A wallet without a budget has no totals. */
   async load(period: Budget['per']): Promise<void> {
-    // An hour more, because the clock may be set back between this call and `spentIn`.
-    const from = firstMinuteOf(period) - periodMinutes.hour
-    if (from >= this.#loadedFrom) return
-    for (const { key, value } of await spendingTable.list(this.#state.store.database, { from: [from] }))
-      if (!this.#sums.has(key[0])) this.#sums.set(key[0], value)
-    this.#loadedFrom = Math.min(from, this.#loadedFrom)
+    const [first, known] = [firstMinuteOf(period), this.#totals.get(period)]
+    const behind = first - (known?.first ?? Number.NEGATIVE_INFINITY)
+    if (Math.abs(behind) <= periodMinutes.hour) return
+    // The wallet either takes off the minutes that have left the period, or adds up the whole period anew.
+    const slid = behind > 0 && behind < periodMinutes[period] ? known : undefined
+    const [from, end] = slid ? [slid.first, first] : [first, Number.MAX_SAFE_INTEGER]
+    const rows = await spendingTable.list(this.#state.store.database, { from: [from], before: [end] })
+    // Another call has moved the total meanwhile.
+    if (this.#totals.get(period) !== known) return
+    const sums = new Map([...rows.map(({ key, value }) => [key[0], value] as const), ...this.#changed])
+    const sum = [...sums].reduce((all, [minute, each]) => (from <= minute && minute < end ? all + each : all), 0n)
+    this.#totals.set(period, { first, spent: slid ? slid.spent - sum : sum })
+  }
+
+  #sumOf(minute: number): bigint {
+    return this.#changed.get(minute) ?? spendingTable.get(this.#state.store.database, [minute]) ?? 0n
   }
 
   /** Adds to what was spent at a time, or takes a negative amount off. The caller writes the result. */
   add(time: number, amount: bigint): WriteOp[] {
     const minute = minuteOf(time)
-    const sum = (this.#sums.get(minute) ?? spendingTable.get(this.#state.store.database, [minute]) ?? 0n) + amount
+    const sum = this.#sumOf(minute) + amount
     // The payment was never counted in this store.
     if (sum < 0n) return []
-    this.#sums.set(minute, sum)
-    return [spendingTable.put([minute], sum)]
+    const [oldest = minute] = this.#changed.keys()
+    // No total reaches back that far, so a wallet that stays open can forget the minute.
+    if (oldest < minute - 2 * periodMinutes.month) this.#changed.delete(oldest)
+    this.#changed.set(minute, sum)
+    for (const total of this.#totals.values()) if (minute >= total.first) total.spent += amount
+    return [spendingTable.put([minute], sum), ...(this.#totals.size > 0 ? [totalsTable.put([], this.#totals)] : [])]
   }
 
   /**
@@ -73,11 +106,12 @@ export class Spending {
    * minutes than the present one count too, so that a clock that was set back frees nothing. Call `load` first.
    */
   spentIn(period: Budget['per']): bigint {
-    const [first, oldest] = [firstMinuteOf(period), firstMinuteOf('month')]
-    let spent = 0n
-    for (const [minute, sum] of this.#sums)
-      if (minute >= first) spent += sum
-      else if (minute < oldest) this.#sums.delete(minute)
+    const [now, total] = [firstMinuteOf(period), this.#totals.get(period)]
+    assert(total, `the spending of the ${period} is not loaded`)
+    let { first, spent } = total
+    while (first < now) spent -= this.#sumOf(first++)
+    while (first > now) spent += this.#sumOf(--first)
+    if (first !== total.first) this.#totals.set(period, { first, spent })
     return spent
   }
 }
