@@ -4,34 +4,35 @@ import { MupibError } from '../../proto/errors.ts'
 import { counted } from '../../proto/formatting.ts'
 import { limits } from '../../proto/limits.ts'
 import { isDenomination } from '../../proto/payment/denominations.ts'
-import { byAge, type OwnToken, worthOf } from './rules.ts'
+import { countOf, oldestOf, type Run } from './inventory.ts'
+import { worthOf } from './rules.ts'
 
 /** How many tokens cannot pay, by the reason. */
 type Unfit = Record<'unchecked' | 'pledged' | 'returning' | 'old', number>
 
 /**
- * Returns tokens that add up to a price. `base` is the bank's smallest value, and `shown` formats amounts for errors.
+ * Returns runs of tokens that add up to a price. `base` is the bank's smallest value, and `shown` formats amounts for errors.
  * Throws `bad_input` for a price that is 0 or no multiple of the base, `too_many`, `insufficient_tokens`, `no_change`.
  */
 export function chooseTokens(
-  tokens: Iterable<OwnToken>,
+  runs: readonly Run[],
   price: bigint,
   base: bigint,
   deadline: number,
   shown: (amount: bigint) => string = String,
-): readonly OwnToken[] {
+): readonly Run[] {
   if (price <= 0n || price % base !== 0n)
     throw new MupibError('bad_input', `a price of ${shown(price)} cannot be paid with tokens worth ${shown(base)}`, {
       hint: `a multiple of ${shown(base)}, more than 0`,
       field: 'price',
     })
-  const { byValue, unfit } = sortOut(tokens, deadline)
+  const { byValue, unfit } = sortOut(runs, deadline)
   const values = [...byValue.keys()].filter(value => isDenomination(value, base)).sort((a, b) => Number(b - a))
   const isBaseOnly = values.every(value => value === base)
   if (isBaseOnly && price / base > limits.paymentTokens) throw tooMany(price / base)
   let left = price
   const counts = values.map(value => {
-    const count = Math.min(Number(left / value), byValue.get(value)!.length)
+    const count = Math.min(Number(left / value), countOf(byValue.get(value)!))
     left -= BigInt(count) * value
     return count
   })
@@ -52,37 +53,17 @@ export function chooseTokens(
 }
 
 /** Returns the tokens that can pay until the deadline, and counts the others. */
-function sortOut(tokens: Iterable<OwnToken>, deadline: number): { byValue: Map<bigint, OwnToken[]>; unfit: Unfit } {
-  const byValue = new Map<bigint, OwnToken[]>()
+function sortOut(runs: readonly Run[], deadline: number): { byValue: Map<bigint, Run[]>; unfit: Unfit } {
+  const byValue = new Map<bigint, Run[]>()
   const unfit = { unchecked: 0, pledged: 0, returning: 0, old: 0 }
-  let alike: OwnToken[] = []
-  for (const token of tokens) {
-    const { state, group } = token
-    if (state.kind !== 'free') unfit[state.kind] += 1
-    else if (group.payBy <= deadline) unfit.old += 1
-    else {
-      // The tokens of a withdrawal stand together, so the list is looked up once for all of them.
-      if (alike.at(-1)?.group !== group) {
-        alike = byValue.get(group.value) ?? []
-        byValue.set(group.value, alike)
-      }
-      alike.push(token)
-    }
+  for (const run of runs) {
+    const { state, group, count } = run
+    if (state.kind !== 'free') unfit[state.kind] += count
+    else if (group.payBy <= deadline) unfit.old += count
+    else if (byValue.has(group.value)) byValue.get(group.value)!.push(run)
+    else byValue.set(group.value, [run])
   }
   return { byValue, unfit }
-}
-
-/** Returns so many of the oldest tokens, sorted. Inserting is cheap, because a wallet's many tokens are mostly in order. */
-function oldestOf(tokens: readonly OwnToken[], count: number): OwnToken[] {
-  const oldest: OwnToken[] = []
-  for (const token of tokens) {
-    let at = oldest.length
-    while (at > 0 && byAge(token, oldest[at - 1]!) < 0) at -= 1
-    if (at >= count) continue
-    oldest.splice(at, 0, token)
-    if (oldest.length > count) oldest.pop()
-  }
-  return oldest
 }
 
 const tooMany = (count: bigint | number): MupibError =>
@@ -91,8 +72,8 @@ const tooMany = (count: bigint | number): MupibError =>
   })
 
 /** Returns `insufficient_tokens`, with a hint that names the tokens which cannot pay until the deadline. */
-export const shortageOf = (message: string, tokens: Iterable<OwnToken>, deadline: number): MupibError =>
-  shortOf(message, sortOut(tokens, deadline).unfit)
+export const shortageOf = (message: string, runs: readonly Run[], deadline: number): MupibError =>
+  shortOf(message, sortOut(runs, deadline).unfit)
 
 function shortOf(message: string, { unchecked, pledged, returning, old }: Unfit): MupibError {
   const others = [

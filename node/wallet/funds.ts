@@ -15,10 +15,11 @@ import { shortageOf } from './choice.ts'
 import type { WalletContext, WalletRecoveryHooks } from './context.ts'
 import { isShortReturn, type WalletEntry, type Withdrawal } from './entries.ts'
 import type { Outcome } from './entry-runner.ts'
+import type { Run } from './inventory.ts'
 import { type Exchange, exchangeFor, fewestTokens, min, mixFor } from './mix.ts'
 import type { Orders } from './orders.ts'
 import { finishReturn, returnToBank, signReturn } from './returns.ts'
-import { type OwnToken, worthOf } from './rules.ts'
+import { worthOf } from './rules.ts'
 import { UnfitTokens } from './unfit-tokens.ts'
 
 /** What a payment needs. Amounts in minor units. */
@@ -146,9 +147,9 @@ export class Funds {
     return values !== undefined && fewestTokens({ price, values }) <= tokensMax
   }
 
-  #spendable({ deadlineMs }: Pick<Need, 'deadlineMs'>): OwnToken[] {
+  #spendable({ deadlineMs }: Pick<Need, 'deadlineMs'>): Run[] {
     const deadline = Date.now() + deadlineMs
-    return this.#context.state.tokensIn('free').filter(({ group }) => group.payBy > deadline)
+    return this.#context.state.runsIn('free').filter(({ group }) => group.payBy > deadline)
   }
 
   /** Throws what asking the bank throws, `malformed`, `account_closed` and `account_frozen`. */
@@ -180,16 +181,17 @@ export class Funds {
   /** Withdraws what the user allows, or what the account has left, but at least what the payment lacks. */
   async #topUp(need: Need, bank: AtBank): Promise<void> {
     const { price, topUp } = need
+    const { state } = this.#context
     const held = new Set(this.#spendable(need))
     const lacking = price - worthOf([...held])
     if (topUp === 0n)
       throw shortageOf(
         `the wallet lacks ${this.#shown(lacking)} for a price of ${this.#shown(price)}`,
-        this.#context.state.usable,
+        state.usable,
         Date.now() + need.deadlineMs,
       )
     // Tokens that are too old to pay would expire in a wallet that nobody looks after.
-    const late = this.#context.state.tokensIn('free').filter(token => !held.has(token))
+    const late = state.tokensOf(state.runsIn('free').filter(run => !held.has(run)))
     await returnToBank(this.#context, this.#recovery, late)
     const wasRefunded = await this.#unfit.finishUnsigned()
     const now = wasRefunded || late.length > 0 ? await this.#askBank() : bank
@@ -239,7 +241,7 @@ export class Funds {
   /** The return is stored with the orders that follow it, so recovery can finish both. Throws `no_change`. */
   async #exchange({ returned, lots }: Exchange): Promise<void> {
     const { home, state, runner } = this.#context
-    const entry = { ...signReturn(home, state.nextNumber(), returned, Date.now()), change: lots }
+    const entry = { ...signReturn(home, state.nextNumber(), state.tokensOf(returned), Date.now()), change: lots }
     await state.record(entry, { type: 'return', to: entry.digest, tokens: entry.payment.tokens })
     const outcome = await runner.run(entry, () => finishReturn(this.#context, this.#recovery, entry))
     if (outcome.problem) throw noChange(outcome)

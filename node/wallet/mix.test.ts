@@ -2,24 +2,23 @@ import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { denominationsOf } from '../../proto/payment/denominations.ts'
 import { chooseTokens } from './choice.ts'
+import { countOf, Inventory, type Run } from './inventory.ts'
 import { exchangeFor, type Lot, mixFor } from './mix.ts'
-import { type OwnToken, worthOf } from './rules.ts'
+import { worthOf } from './rules.ts'
 
 const values = denominationsOf(1n)
 let publications = 0
 
-const tokensOf = (lots: readonly Lot[]): OwnToken[] =>
-  lots.flatMap(({ value, count }) => {
+const tokensOf = (lots: readonly Lot[]): Run[] =>
+  lots.map(({ value, count }) => {
     const group = { publication: ++publications, value, payBy: 1 }
-    return Array.from({ length: count }, (_, index) => ({ group, index, state: { kind: 'free' } }) as OwnToken)
+    return { group, index: 0, count, state: { kind: 'free' } } as Run
   })
 
-const without = (held: readonly OwnToken[], spent: readonly OwnToken[]) => {
-  const set = new Set(spent)
-  return held.filter(token => !set.has(token))
-}
+const without = (held: readonly Run[], spent: readonly Run[]) =>
+  new Inventory([...held, ...spent.map(run => ({ ...run, state: undefined }))]).runs
 
-function exchanged(held: readonly OwnToken[], price: bigint, offered = values): readonly OwnToken[] {
+function exchanged(held: readonly Run[], price: bigint, offered = values): readonly Run[] {
   const exchange = exchangeFor(held, { values: offered, price })
   if (!exchange) return held
   const fresh = tokensOf(exchange.lots)
@@ -35,7 +34,7 @@ it('a withdrawn mix adds up to its amount, and pays every price up to that (U2)'
       const held = tokensOf(mixFor(amount * base, [], { values: denominationsOf(base), price: 0n }))
       const price = ((drawn % amount) + 1n) * base
       expect([worthOf(held), worthOf(chooseTokens(held, price, base, 0))]).toEqual([amount * base, price])
-      expect(held.length).toBeLessThan(300)
+      expect(countOf(held)).toBeLessThan(300)
     }),
   )
 })
@@ -47,26 +46,26 @@ it('after an exchange, any tokens pay any price up to their worth with the fewes
       const held = tokensOf(lots)
       const price = (drawn % worthOf(held)) + 1n
       const chosen = chooseTokens(exchanged(held, price), price, 1n, 0)
-      expect([worthOf(chosen), chosen.length]).toEqual([price, price.toString(2).replaceAll('0', '').length])
+      expect([worthOf(chosen), countOf(chosen)]).toEqual([price, price.toString(2).replaceAll('0', '').length])
     }),
   )
 })
 
 it('more small tokens than one return holds are exchanged in parts', () => {
   const held = exchanged(tokensOf([{ value: 1n, count: 9_000 }]), 8_193n)
-  expect(chooseTokens(held, 8_193n, 1n, 0)).toHaveLength(2)
+  expect(countOf(chooseTokens(held, 8_193n, 1n, 0))).toBe(2)
 })
 
 it('a large token is changed into the smaller values that its bank still issues', () => {
   const held = exchanged(tokensOf([{ value: 64n, count: 1 }]), 3n, [1n])
-  expect([held.length, worthOf(held)]).toEqual([64, 64n])
+  expect([countOf(held), worthOf(held)]).toEqual([64, 64n])
 })
 
 it.for([1_000n, 4_000n, 5_000n, 10_000n, 20_000n, 1_000_000n])(
   'with withdrawals of %i, at most one random price in ten needs change',
   async (amount, { annotate }) => {
     const prices = await fc.sample(fc.noBias(fc.bigInt(1n, 1_000n)), { numRuns: 1_000, seed: 1 })
-    let held: readonly OwnToken[] = []
+    let held: readonly Run[] = []
     let waits = 0
     for (const price of prices) {
       if (worthOf(held) < price) held = [...held, ...tokensOf(mixFor(amount, held, { values, price: 0n }))]

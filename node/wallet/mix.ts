@@ -5,7 +5,8 @@
 // 2. a stock of each value from the smallest up, so that other prices can be paid exactly too;
 // 3. the rest in as few tokens as possible.
 import { limits } from '../../proto/limits.ts'
-import { byAge, type OwnToken, worthOf } from './rules.ts'
+import { countOf, endOf, type Run } from './inventory.ts'
+import { byAge, worthOf } from './rules.ts'
 
 /** Tokens of one value, in minor units. The bank takes one order for each. */
 export interface Lot {
@@ -43,8 +44,8 @@ function fewest(amount: bigint, values: readonly bigint[]): Counts {
 export const fewestTokens = ({ price, values }: MixPurpose): number =>
   Number(fewest(price, values).reduce((sum, count) => sum + count))
 
-const countsOf = (tokens: readonly OwnToken[], values: readonly bigint[]): Counts =>
-  values.map(value => BigInt(tokens.filter(({ group }) => group.value === value).length))
+const countsOf = (runs: readonly Run[], values: readonly bigint[]): Counts =>
+  values.map(value => BigInt(countOf(runs.filter(({ group }) => group.value === value))))
 
 const sumOf = (counts: Counts, values: readonly bigint[]): bigint =>
   counts.reduce((sum, count, at) => sum + count * values[at]!, 0n)
@@ -63,7 +64,7 @@ function wantedOf(total: bigint, { values, price }: MixPurpose): Counts {
 }
 
 /** Returns the orders for an amount that bring the tokens in `held` closest to a good mix. They add up to the amount. */
-export function mixFor(amount: bigint, held: readonly OwnToken[], purpose: MixPurpose): Lot[] {
+export function mixFor(amount: bigint, held: readonly Run[], purpose: MixPurpose): Lot[] {
   const { values, price } = purpose
   const have = countsOf(held, values)
   const ordered = values.map(() => 0n)
@@ -81,7 +82,7 @@ export function mixFor(amount: bigint, held: readonly OwnToken[], purpose: MixPu
 
 /** Tokens to return to the bank, and orders of the same worth. */
 export interface Exchange {
-  readonly returned: readonly OwnToken[]
+  readonly returned: readonly Run[]
   readonly lots: readonly Lot[]
   /** One return could not hold all that has to go back, so another exchange has to follow. */
   readonly isPartial: boolean
@@ -91,7 +92,7 @@ export interface Exchange {
  * Returns an exchange after which these tokens pay the price with as few as possible, and have their stock again. They
  * must be worth at least the price. Returns undefined if they lack nothing.
  */
-export function exchangeFor(held: readonly OwnToken[], purpose: MixPurpose): Exchange | undefined {
+export function exchangeFor(held: readonly Run[], purpose: MixPurpose): Exchange | undefined {
   const { values } = purpose
   const wanted = wantedOf(worthOf(held), purpose)
   const have = countsOf(held, values)
@@ -100,28 +101,32 @@ export function exchangeFor(held: readonly OwnToken[], purpose: MixPurpose): Exc
     values,
   )
   if (lacking === 0n) return undefined
-  const spare = spareOf(held, new Map(values.map((value, at) => [value, wanted[at]!])))
-  const returned = new Set<OwnToken>()
+  const { kept, spare } = splitSpare(held, new Map(values.map((value, at) => [value, wanted[at]!])))
+  const returned: Run[] = []
   const groups = new Set<unknown>()
-  while (lacking > 0n && returned.size < limits.blockTokens && groups.size < limits.blockGroups) {
+  while (lacking > 0n && returned.length < limits.blockTokens && groups.size < limits.blockGroups) {
     // The smallest token that is enough, or else the largest: little money is away while the exchange lasts.
-    const at = spare.at(-1)!.group.value < lacking ? -1 : spare.findIndex(({ group }) => group.value >= lacking)
-    const [token] = spare.splice(at, 1) as [OwnToken]
-    returned.add(token)
-    groups.add(token.group)
-    lacking -= token.group.value
+    const enough = spare.findIndex(({ group }) => group.value >= lacking)
+    const run = spare.at(enough)!
+    // Runs are sorted newest first, so the first token of the list ends its run, and the last token begins its run.
+    const [index, rest] = enough < 0 ? [run.index, run.index + 1] : [endOf(run) - 1, run.index]
+    spare.splice(enough, 1, ...(run.count > 1 ? [{ ...run, index: rest, count: run.count - 1 }] : []))
+    returned.push({ ...run, index, count: 1 })
+    groups.add(run.group)
+    lacking -= run.group.value
   }
-  const kept = held.filter(token => !returned.has(token))
-  return { returned: [...returned], lots: mixFor(worthOf([...returned]), kept, purpose), isPartial: lacking > 0n }
+  return { returned, lots: mixFor(worthOf(returned), [...kept, ...spare], purpose), isPartial: lacking > 0n }
 }
 
-/** Returns the tokens beyond the wanted number of their value, smallest first. Of each value, the oldest are spare. */
-function spareOf(held: readonly OwnToken[], wanted: Map<bigint, bigint>): OwnToken[] {
-  const isKept = ({ group: { value } }: OwnToken): boolean => {
-    const count = wanted.get(value) ?? 0n
-    wanted.set(value, count - 1n)
-    return count > 0n
+/** Splits off the tokens beyond the wanted number of their value, smallest first. Of each value, the oldest are spare. */
+function splitSpare(held: readonly Run[], wanted: Map<bigint, bigint>): Record<'kept' | 'spare', Run[]> {
+  const [kept, spare]: [Run[], Run[]] = [[], []]
+  for (const run of held.toSorted((a, b) => byAge(b, a))) {
+    const left = wanted.get(run.group.value) ?? 0n
+    const count = Math.min(Number(left), run.count)
+    wanted.set(run.group.value, left - BigInt(count))
+    if (count > 0) kept.push({ ...run, index: endOf(run) - count, count })
+    if (count < run.count) spare.push({ ...run, count: run.count - count })
   }
-  const newestFirst = held.toSorted((a, b) => byAge(b, a))
-  return newestFirst.filter(token => !isKept(token)).sort((a, b) => Number(a.group.value - b.group.value))
+  return { kept, spare: spare.sort((a, b) => Number(a.group.value - b.group.value)) }
 }

@@ -6,7 +6,7 @@ import { PartyWorld } from '../testing/parties/party-world.ts'
 import type { PaymentEntry } from './entries.ts'
 import { startShop, walletWithHistory } from './testing/history.ts'
 
-it('a wallet verifies tokens, open entries and spending at its opening, and its history when it reads that', async () => {
+it('a wallet verifies runs, open entries and spending at its opening, and its history when it reads that', async () => {
   const world = await PartyWorld.start()
   onTestFinished(() => world.close())
   await startShop(world)
@@ -40,7 +40,8 @@ it('a wallet verifies tokens, open entries and spending at its opening, and its 
 
   // These are outdated rows, which nobody reads. So only the checksums of their blocks show the damage.
   const corrupt = { code: 'store_corrupt' }
-  for (const bytes of [entry.payment.tokens[0].signature, '"number":100,', '"987654"'])
+  const pledgedRun = Buffer.from(`0000000502${entry.digest}`, 'hex')
+  for (const bytes of [pledgedRun, '"number":100,', '"987654"'])
     await expect(openDamaged(bytes)).rejects.toMatchObject(corrupt)
 
   const wallet = await openDamaged('"number":180,')

@@ -83,6 +83,7 @@ export class Orders {
       const withdrawn = await this.#news.read(() => checkWithdrawn(reply, home, count, bank, value))
       const { publication, publishedAt } = withdrawn
       const done = { ...entry, publication }
+      await state.store.loadGroups(withdrawn.group)
       await this.#receiving.run(() => {
         // A bank can answer a new order with tokens from before a restore, so the time of their publication counts too.
         const as = state.freeOrUnchecked(Math.min(entry.time, publishedAt))

@@ -3,13 +3,13 @@ import { describe, expect, it } from 'vitest'
 import { digestOfName } from '../../proto/testing/fixtures.ts'
 import type { LooseToken } from '../../proto/token.ts'
 import { chooseTokens } from './choice.ts'
+import { Inventory, placesIn, type Run, runsOf } from './inventory.ts'
 import {
   changesOf,
   eventOf,
   noTotals,
   type OwnToken,
   paymentState,
-  type TokenName,
   type TokenTotals,
   tokenName,
   totalsAfter,
@@ -34,21 +34,20 @@ function issue(publication: number, count: number): LooseToken[] {
 
 /** A wallet in memory that does what `WalletState` does, without a store. */
 class Memory {
-  readonly tokens = new Map<TokenName, OwnToken>()
+  readonly tokens = new Inventory()
   readonly taken = new Map<string, readonly LooseToken[]>()
   totals: TokenTotals = noTotals
 
   apply(event: WalletEvent): void {
-    for (const { name, token, state } of changesOf(this.tokens, event)) {
-      const { group, index, signature } = token
-      if (state) this.tokens.set(name, { group, index, signature, state })
-      else this.tokens.delete(name)
-    }
+    for (const run of runsOf(changesOf(this.tokens, event))) this.tokens.set(run)
     this.totals = totalsAfter(this.totals, event)
   }
 
   inState(kind: string): OwnToken[] {
-    return [...this.tokens.values()].filter(({ state }) => state.kind === kind)
+    return placesIn(this.tokens.runs.filter(({ state }) => state.kind === kind)).map(place => ({
+      ...place,
+      signature: new Uint8Array(64),
+    }))
   }
 }
 
@@ -70,9 +69,7 @@ describe('tokens', () => {
           const free = wallet.inState('free').slice(0, count)
           const unchecked = wallet.inState('unchecked')
           const wanted = what === 'returned' ? 'returning' : 'pledged'
-          const open = [...wallet.taken].filter(
-            ([, tokens]) => wallet.tokens.get(tokenName(tokens[0]!))?.state.kind === wanted,
-          )
+          const open = [...wallet.taken].filter(([, tokens]) => wallet.tokens.stateOf(tokens[0]!)?.kind === wanted)
           const [id, tokens] = open[pick % Math.max(1, open.length)] ?? []
           if (what === 'receive' || what === 'restore')
             wallet.apply({
@@ -126,8 +123,10 @@ describe('tokens', () => {
 })
 
 describe('choosing tokens (U2)', () => {
-  const hold = (...parts: LooseToken[][]): OwnToken[] =>
-    parts.flat().map((token, i) => ({ ...token, state: i % 7 === 6 ? { kind: 'pledged', to: 'x' } : { kind: 'free' } }))
+  const hold = (...parts: LooseToken[][]): Run[] =>
+    parts
+      .flat()
+      .map((token, i) => ({ ...token, count: 1, state: i % 7 === 6 ? { kind: 'pledged', to: 'x' } : { kind: 'free' } }))
 
   it('takes exactly the price, first those that run out first, and none that runs out before the deadline', async () => {
     await fc.assert(
@@ -139,9 +138,9 @@ describe('choosing tokens (U2)', () => {
           return void expect(choose).toThrow(expect.objectContaining({ code: 'insufficient_tokens' }))
         const chosen = choose()
         expect(chosen.reduce((sum, { group }) => sum + group.value, 0n)).toBe(BigInt(count) * value)
-        expect(chosen.every(token => fit.includes(token))).toBe(true)
+        expect(chosen.every(token => fit.map(tokenName).includes(tokenName(token)))).toBe(true)
         const latest = Math.max(...chosen.map(({ group }) => group.payBy))
-        const left = fit.filter(token => !chosen.includes(token))
+        const left = fit.filter(token => !chosen.map(tokenName).includes(tokenName(token)))
         expect(left.every(({ group }) => group.payBy >= latest)).toBe(true)
       }),
     )

@@ -52,14 +52,17 @@ export interface OwnToken extends LooseToken {
   readonly state: TokenState
 }
 
+/** Says which token is meant, without its signature. */
+export type TokenId = Pick<LooseToken, 'group' | 'index'>
+
 /** Names a token within a wallet: bank, publication, index. */
 export type TokenName = string
 
-export const tokenName = ({ group, index }: LooseToken): TokenName => `${group.bank}-${group.publication}-${index}`
+export const tokenName = ({ group, index }: TokenId): TokenName => `${group.bank}-${group.publication}-${index}`
 
-/** Returns the sum of the tokens' values, in minor units. */
-export const worthOf = (tokens: readonly LooseToken[]): bigint =>
-  tokens.reduce((sum, { group }) => sum + group.value, 0n)
+/** Returns the sum of the values of tokens, or of runs of them, in minor units. */
+export const worthOf = (tokens: readonly (TokenId & { readonly count?: number })[]): bigint =>
+  tokens.reduce((sum, { group, count = 1 }) => sum + group.value * BigInt(count), 0n)
 
 /** Events that change the state of tokens. */
 export type WalletEvent =
@@ -84,13 +87,12 @@ export type WalletEvent =
       readonly tokens: readonly LooseToken[]
       readonly refunded: number
     }
-  | { readonly type: 'doubt'; readonly tokens: readonly LooseToken[]; readonly from?: Digest }
+  | { readonly type: 'doubt'; readonly tokens: readonly TokenId[]; readonly from?: Digest }
   | { readonly type: 'check'; readonly free: readonly LooseToken[]; readonly used: readonly LooseToken[] }
 
 /** A token's next state; undefined if it is gone. */
 export interface TokenChange {
-  readonly name: TokenName
-  readonly token: LooseToken
+  readonly token: TokenId
   readonly state: TokenState | undefined
 }
 
@@ -105,7 +107,9 @@ export interface TokenTotals {
 
 export const noTotals: TokenTotals = { received: 0, spent: 0, returned: 0, lost: 0 }
 
-type Tokens = ReadonlyMap<TokenName, OwnToken>
+interface Tokens {
+  stateOf(token: TokenId): TokenState | undefined
+}
 
 const isPledgedTo =
   (payment: Digest) =>
@@ -120,15 +124,14 @@ const belongsTo =
 
 function changed(
   tokens: Tokens,
-  which: readonly LooseToken[],
+  which: readonly TokenId[],
   from: (state: TokenState) => boolean,
   state: TokenState | undefined,
 ): TokenChange[] {
   return which.map(token => {
-    const name = tokenName(token)
-    const own = tokens.get(name)
-    assert(own && from(own.state), `token ${name} is not in the state that this begins with`)
-    return { name, token: own, state }
+    const before = tokens.stateOf(token)
+    assert(before && from(before), `token ${tokenName(token)} is not in the state that this begins with`)
+    return { token, state }
   })
 }
 
@@ -137,9 +140,8 @@ export function changesOf(tokens: Tokens, event: WalletEvent): TokenChange[] {
   switch (event.type) {
     case 'receive':
       return event.tokens.map(token => {
-        const name = tokenName(token)
-        assert(!tokens.has(name), `token ${name} is there already`)
-        return { name, token, state: { kind: event.as } }
+        assert(!tokens.stateOf(token), `token ${tokenName(token)} is there already`)
+        return { token, state: { kind: event.as } }
       })
     case 'pledge':
       return changed(tokens, event.tokens, ({ kind }) => kind === 'free', { kind: 'pledged', to: event.to })
@@ -184,7 +186,7 @@ export function totalsAfter(totals: TokenTotals, event: WalletEvent): TokenTotal
 }
 
 /** Sorts tokens that expire first to the front, and keeps those issued together adjacent. */
-export function byAge(a: OwnToken, b: OwnToken): number {
+export function byAge(a: TokenId, b: TokenId): number {
   return a.group.payBy - b.group.payBy || a.group.publication - b.group.publication || a.index - b.index
 }
 

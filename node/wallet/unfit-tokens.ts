@@ -92,7 +92,8 @@ export class UnfitTokens {
   }
 
   #late(): OwnToken[] {
-    return this.#context.state.tokensIn('free').filter(isLate)
+    const { state } = this.#context
+    return state.tokensOf(state.runsIn('free').filter(isLate))
   }
 
   #openReturns(holds: (token: LooseToken) => boolean): WalletEntry[] {

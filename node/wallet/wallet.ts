@@ -23,6 +23,7 @@ import { isOpenEntry, type PaymentEntry, type ReturnEntry, type WalletEntry, typ
 import { EntryRunner, type Outcome } from './entry-runner.ts'
 import { Funds } from './funds.ts'
 import type { WalletHome } from './home.ts'
+import { countOf, oldestOf } from './inventory.ts'
 import { Orders } from './orders.ts'
 import { deadlineMsOf, Payments, type Purchase } from './payments.ts'
 import type { LeftAtBank } from './recovery/missing-orders.ts'
@@ -170,13 +171,15 @@ export class WalletCore {
     checkUnexpired(this.home)
     checkBankServes(this.home)
     await this.#recovery.checkStoreForReturn(isAnyway)
-    const unchecked = this.state.tokensIn('unchecked').length
+    const [free, unchecked] = [this.state.runsIn('free'), countOf(this.state.runsIn('unchecked'))]
     // A user who empties the wallet before its key is revoked must learn that money is left in it.
-    if (count === undefined && unchecked > 0 && this.state.tokensIn('free').length === 0)
+    if (count === undefined && unchecked > 0 && free.length === 0)
       throw new MupibError('insufficient_tokens', `no token is free, and ${unchecked} are unchecked`, {
         hint: 'mupib user recover checks them; mupib user return --unchecked gives them back at once',
       })
-    return returnToBank(this.#context, this.#recovery, this.state.tokensIn('free'), count)
+    const unexpired = free.filter(({ group }) => group.expiry > Date.now())
+    const tokens = this.state.tokensOf(count === undefined ? free : oldestOf(unexpired, count))
+    return returnToBank(this.#context, this.#recovery, tokens, count)
   }
 
   /**
@@ -222,7 +225,7 @@ export class WalletCore {
   /** Returns what the wallet holds. Amounts in minor units. */
   balance(): Record<string, unknown> {
     const now = Date.now()
-    const free = this.state.tokensIn('free')
+    const free = this.state.runsIn('free')
     const spendable = free.filter(({ group }) => group.payBy > now)
     return {
       name: this.home.name,
@@ -231,18 +234,18 @@ export class WalletCore {
       auditor: this.home.own.auditor,
       tokenValue: this.tokenValue,
       amount: worthOf(spendable),
-      tokens: spendable.length,
+      tokens: countOf(spendable),
       /** Too old for payments, but the bank refunds them until they expire. */
-      payByPassed: free.filter(({ group }) => group.payBy <= now && group.expiry > now).length,
+      payByPassed: countOf(free.filter(({ group }) => group.payBy <= now && group.expiry > now)),
       /**
        * Expired by this machine's clock. Outages of the ledger extend an expiry, so returning all tokens may still
        * bring money.
        */
-      expired: free.filter(({ group }) => group.expiry <= now).length,
-      pledged: this.state.tokensIn('pledged').length,
-      returning: this.state.tokensIn('returning').length,
-      unchecked: this.state.tokensIn('unchecked').length,
-      ofOtherBanks: this.state.tokens.size - [...this.state.usable].length,
+      expired: countOf(free.filter(({ group }) => group.expiry <= now)),
+      pledged: countOf(this.state.runsIn('pledged')),
+      returning: countOf(this.state.runsIn('returning')),
+      unchecked: countOf(this.state.runsIn('unchecked')),
+      ofOtherBanks: this.state.tokens.size - countOf(this.state.usable),
       open: this.state.openEntries.length,
       totals: this.state.totals,
     }

@@ -14,7 +14,6 @@ import { parseProof, verifyProof } from '../../proto/proof.ts'
 import { decodeHashedRecord, digestOfRecordBytes, type Publication } from '../../proto/records.ts'
 import { groupDigest, type LooseToken, type TokenGroup, TokenHasher } from '../../proto/token.ts'
 import type { WalletHome } from './home.ts'
-import { tokenName } from './rules.ts'
 import type { WalletState } from './state.ts'
 import type { StoredGroup } from './store.ts'
 
@@ -104,7 +103,7 @@ export function arrivalOf(
     fail('they differ from earlier tokens of their publication')
   const parts = known.ranges.filter(([from, to]) => from <= last && first <= to)
   const tokens = all.filter(({ index }) => !parts.some(([from, to]) => from <= index && index <= to))
-  if (tokens.length === 0 || tokens.some(token => state.tokens.has(tokenName(token))))
+  if (tokens.length === 0 || tokens.some(token => state.tokens.has(token)))
     fail('they have come before', { repeated: true })
   const joined = [Math.min(first, ...parts.flat()), Math.max(last, ...parts.flat())] as const
   return { tokens, stored: { ...known, ranges: [...known.ranges.filter(range => !parts.includes(range)), joined] } }

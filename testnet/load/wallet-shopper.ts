@@ -6,6 +6,7 @@ import { FullWallet } from '../../node/extensions/wallet.ts'
 import { atMost } from '../../node/platform/runtime/timers.ts'
 import { isOpenEntry, type PaymentEntry, type WalletEntry, type Withdrawal } from '../../node/wallet/entries.ts'
 import { openWalletHome, type WalletHome } from '../../node/wallet/home.ts'
+import { placesIn } from '../../node/wallet/inventory.ts'
 import type { Recovered } from '../../node/wallet/recovery/recovery.ts'
 import { worthOf } from '../../node/wallet/rules.ts'
 import { pause } from '../shared/waiting.ts'
@@ -85,7 +86,7 @@ export class WalletShopper extends Shopper {
     const isUnsure = (): boolean =>
       this.#recovered === undefined ||
       this.#recovered.problem !== undefined ||
-      this.wallet.state.tokensIn('unchecked').length > 0
+      this.wallet.state.runsIn('unchecked').length > 0
     return this.#recoverWhile(() => this.#restarting !== undefined || (!!this.wallet.restoration && isUnsure()))
   }
 
@@ -118,9 +119,7 @@ export class WalletShopper extends Shopper {
 
   protected get free(): number {
     const deadline = Date.now() + this.options.deadlineMs
-    let worth = 0n
-    for (const { state, group } of this.wallet.state.usable)
-      if (state.kind === 'free' && group.payBy > deadline) worth += group.value
+    const worth = worthOf(this.wallet.state.runsIn('free').filter(({ group }) => group.payBy > deadline))
     return Number(worth / this.baseValue)
   }
 
@@ -295,7 +294,7 @@ export class WalletShopper extends Shopper {
 
   held({ isConsumed, isExpired }: TokensGone): { free: number; pledged: number } {
     const { home, state } = this.wallet
-    const held = [...state.tokens.values()].filter(token => !isExpired(serialOf(home, token)))
+    const held = placesIn(state.tokens.runs).filter(token => !isExpired(serialOf(home, token)))
     const free = held.filter(token => token.state.kind === 'free').length
     const pledged = held.filter(token => token.state.kind !== 'free' && !isConsumed(serialOf(home, token))).length
     return { free, pledged }

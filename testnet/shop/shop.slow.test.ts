@@ -302,6 +302,18 @@ describe.skipIf(!chromium)(`a person in a browser${chromiumNote}`, { timeout: 12
     expect(sold('/a/proxied')).toEqual([3])
   })
 
+  it('buys a page without reading its history', async () => {
+    // The keys lie among the entries, the sums of spending and the idempotency keys.
+    const other = await newTab(`
+      const { getAllKeys } = IDBObjectStore.prototype
+      IDBObjectStore.prototype.getAllKeys = function (span) {
+        if (this.name === 'rows' && ['\x62unread', '\x69unread', '\x6aunread'].some(key => span?.includes(key) ?? true))
+          throw new Error('the page reads its whole history')
+        return getAllKeys.call(this, span)
+      }`)
+    await buy(`${honest}/a/unread/1`, other)
+  })
+
   it('takes turns between two tabs, and pays once for a page that both buy (U21)', async () => {
     const readers = [reader, await newTab()]
     for (const ids of [

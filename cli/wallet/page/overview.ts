@@ -62,20 +62,20 @@ const refundsKept = 1_000
 async function overviewOf({ wallet, store }: Session, heard: Heard): Promise<Overview> {
   const { state, home } = wallet
   const text = (amount: bigint): string => amountText(home, amount)
-  const free = state.tokensIn('free').filter(({ group }) => group.expiry > Date.now())
-  const unchecked = worthOf(state.tokensIn('unchecked'))
+  const free = state.runsIn('free').filter(({ group }) => group.expiry > Date.now())
+  const unchecked = worthOf(state.runsIn('unchecked'))
   const spent = heard.hasRecovered ? unchecked : 0n
-  const waiting = worthOf([...state.usable].filter(token => token.state.kind !== 'free')) - spent
+  const waiting = worthOf(state.usable.filter(run => run.state.kind !== 'free')) - spent
   const noteOn = ({ state, digest, payment }: PaymentEntry): string => {
     const refunds = (store.records.refunds ?? []).filter(refund => refund.payment === digest)
     const refunded = refunds.reduce((sum, { amount }) => sum + amount, 0n)
     if (refunded > 0n) return refunded < payment.details.price ? `${text(refunded)} refunded` : 'refunded'
     return isPaid(state) ? '' : state === 'open' ? 'not confirmed yet' : 'not charged'
   }
-  const boughtOf = (entry: PaymentEntry): Bought => ({
+  const boughtOf = async (entry: PaymentEntry): Promise<Bought> => ({
     time: entry.time,
     page: new URL(entry.vendor.url).host + readable(itemOfEntry(entry).split(' ')[1] ?? ''),
-    url: callOf(wallet, { site: entry.vendor.url, item: itemOfEntry(entry) }, 0)?.url,
+    url: (await callOf(wallet, { site: entry.vendor.url, item: itemOfEntry(entry) }, 0))?.url,
     vendor: entry.vendor.name,
     price: text(entry.payment.details.price),
     note: noteOn(entry),
@@ -96,10 +96,12 @@ async function overviewOf({ wallet, store }: Session, heard: Heard): Promise<Ove
     topUp: text(topUpOf(wallet)),
     isChecking: unchecked > spent,
     isUnfinished: isUnfinished(wallet) || unchecked > spent,
-    purchases: entries
-      .slice(0, entriesShown)
-      .filter(entry => entry.kind === 'payment')
-      .map(boughtOf),
+    purchases: await Promise.all(
+      entries
+        .slice(0, entriesShown)
+        .filter(entry => entry.kind === 'payment')
+        .map(boughtOf),
+    ),
     hasOlder: entries.length > entriesShown,
     allowances: await Promise.all((store.records.allowances ?? []).map(withLimits)),
   }

@@ -123,12 +123,15 @@ type Page = Pick<Offer, 'site' | 'item'>
 
 const keyOf = ({ site, item }: Page, number: number): string => `${site} ${item} ${number}`
 
-export const callOf = ({ storedCalls }: FullWallet, page: Page, number: number): KeyedCall | undefined =>
-  storedCalls.keyedCall(keyDigest(keyOf(page, number)))
+export async function callOf({ storedCalls }: FullWallet, page: Page, number: number): Promise<KeyedCall | undefined> {
+  const key = keyDigest(keyOf(page, number))
+  await storedCalls.loadKeyedCall(key)
+  return storedCalls.keyedCall(key)
+}
 
-function nextNumber(wallet: FullWallet, offer: Offer): number {
+async function nextNumber(wallet: FullWallet, offer: Offer): Promise<number> {
   let number = 0
-  while (callOf(wallet, offer, number)) number++
+  while (await callOf(wallet, offer, number)) number++
   return number
 }
 
@@ -145,10 +148,10 @@ async function sign(wallet: FullWallet, offer: Offer, number: number): Promise<v
 
 /** Returns what to tell the reader if only the money that is set aside keeps the wallet from paying a price. */
 async function setAsideTrouble(wallet: FullWallet, price: bigint): Promise<Trouble | undefined> {
-  const aside = [...wallet.state.usable].filter(({ state }) => state.kind !== 'free')
+  const aside = wallet.state.usable.filter(({ state }) => state.kind !== 'free')
   if (aside.length === 0) return undefined
   const { balance } = await wallet.account({ limitMs: silentMs })
-  if (BigInt(String(balance)) + worthOf([...aside, ...wallet.state.tokensIn('free')]) < price) return undefined
+  if (BigInt(String(balance)) + worthOf([...aside, ...wallet.state.runsIn('free')]) < price) return undefined
   const waits = wallet.state.openEntries.filter(entry => entry.kind === 'payment').map(waitMsOf)
   return new Trouble('set_aside', undefined, Math.max(0, ...waits))
 }
@@ -201,7 +204,8 @@ interface Sent {
 
 /** Sends a stored payment, unless it is finished. */
 async function send(wallet: FullWallet, offer: Offer, number: number): Promise<Sent> {
-  const call = callOf(wallet, offer, number)!
+  const call = (await callOf(wallet, offer, number))!
+  await wallet.state.store.loadEntry(call.entry)
   const stored = (): PaymentEntry => wallet.state.entry(call.entry) as PaymentEntry
   if (!isOpenEntry(stored())) return { entry: stored(), trouble: new Trouble('declined') }
   const sending = sendPayment(wallet, await requestFor(call.url, keyOf(offer, number)), call).catch(
@@ -231,7 +235,8 @@ async function addressFor(
   number: number,
   { digest }: PaymentEntry,
 ): Promise<string | undefined> {
-  const { secret } = readPayload(readPaymentSignature(callOf(wallet, offer, number)!.header, network), network)
+  const { header } = (await callOf(wallet, offer, number))!
+  const { secret } = readPayload(readPaymentSignature(header, network), network)
   const { status, headers } = await headAt(offer.url, { [passHeaders.pass]: passText({ payment: digest, secret }) })
   const ticket = headers.get(passHeaders.ticket)
   if (ticket === null && status !== 402) throw new Trouble(['site'], `status ${status}`)
@@ -255,8 +260,8 @@ function questionOf({ wallet, store }: Session, offer: Offer, number: number, gi
 async function look(session: Session, offer: Offer): Promise<Step> {
   const { wallet } = session
   await checkVendor(wallet, offer)
-  if (isUnfinished(wallet) || wallet.state.tokensIn('unchecked').length > 0) await wallet.recover(false)
-  const number = nextNumber(wallet, offer)
+  if (isUnfinished(wallet) || wallet.state.runsIn('unchecked').length > 0) await wallet.recover(false)
+  const number = await nextNumber(wallet, offer)
   let warning: Question['warning']
   for (let earlier = number - 1; earlier >= 0; earlier--) {
     const { entry, trouble, isWaived } = await send(wallet, offer, earlier)
@@ -327,7 +332,7 @@ export async function confirmPurchase(question: Question, allows: boolean): Prom
   if (shownFields.some(field => present[field] !== offer[field])) throw new Trouble('terms_changed')
   return withWallet(async session => {
     // Another browser tab has paid for the page meanwhile.
-    if (nextNumber(session.wallet, offer) !== number) return look(session, offer)
+    if ((await nextNumber(session.wallet, offer)) !== number) return look(session, offer)
     return buy(session, question)
   })
 }

@@ -113,6 +113,8 @@ export function shutOutBy(error: unknown, { certificate }: WalletHome): Trouble 
 
 async function onWallet<T>(home: WalletHome, store: PageStore, work: (session: Session) => Promise<T>): Promise<T> {
   const wallet = await FullWallet.open({ home, database: store })
+  // The page has no budgets but its allowances, which count entries. So it keeps no sums of its spending.
+  wallet.state.rowsAbout = () => []
   try {
     return await work({ wallet, store })
   } catch (error) {

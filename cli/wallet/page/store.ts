@@ -1,12 +1,18 @@
 // The page's storage in IndexedDB: the wallet's rows behind the storage port, and the page's own records. Both are in one
-// database, so a browser deletes or restores key and tokens together. The port reads synchronously, so an opening reads
-// everything into memory.
+// database, so a browser deletes or restores key and tokens together. The port's `get` is synchronous, so an opening reads
+// the rows into memory, except those that grow with the wallet's history. The wallet scans those, or loads them first.
+//
+// Limit: A browser reads the signatures of all its tokens for each action. It withdraws only when it runs out, so it holds
+// little more than one top-up.
 
+import { spendingTable } from '../../../node/extensions/paywall/buyer/spending.ts'
+import { keyedCallsRange } from '../../../node/extensions/paywall/buyer/stored-calls.ts'
 import type { Database, IterateOptions, WriteOp } from '../../../node/platform/storage/database.ts'
 import { formatKey, newestFormat } from '../../../node/platform/storage/format.ts'
-import { fromLatin1 } from '../../../node/platform/storage/keys.ts'
+import { fromLatin1, type KeyRange } from '../../../node/platform/storage/keys.ts'
+import { onDemandRanges } from '../../../node/wallet/store.ts'
 import { toLatin1 } from '../../../proto/bytes.ts'
-import { MupibError } from '../../../proto/errors.ts'
+import { assert, MupibError } from '../../../proto/errors.ts'
 import type { Joined } from '../../../proto/joining/applicant.ts'
 import type { Wish } from '../../../proto/joining/application.ts'
 import type { Refund } from '../../../proto/payment/refund.ts'
@@ -55,15 +61,45 @@ const resultOf = <T>(request: IDBRequest<T>): Promise<T> =>
     request.onerror = () => reject(request.error)
   })
 
-async function entriesOf<T>(table: IDBObjectStore): Promise<[string, T][]> {
-  const [keys, values] = await Promise.all([resultOf(table.getAllKeys()), resultOf(table.getAll())])
+async function entriesOf<T>(table: IDBObjectStore, span?: IDBKeyRange): Promise<[string, T][]> {
+  const [keys, values] = await Promise.all([resultOf(table.getAllKeys(span)), resultOf(table.getAll(span))])
   return keys.map((key, at) => [key as string, values[at]])
 }
+
+/** Returns so many of the last rows of a span, last first. */
+async function lastOf(table: IDBObjectStore, span: IDBKeyRange, count: number): Promise<Row[]> {
+  const rows: Row[] = []
+  const request = table.openCursor(span, 'prev')
+  for (let cursor = await resultOf(request); cursor; cursor = await resultOf(request)) {
+    if (rows.push([cursor.key as string, cursor.value]) === count) break
+    cursor.continue()
+  }
+  return rows
+}
+
+/** A key in Latin-1, which sorts like its bytes, and its value. */
+type Row = [string, Uint8Array]
+
+const spanOf = ({ gte, lt }: KeyRange): IDBKeyRange => IDBKeyRange.bound(toLatin1(gte), toLatin1(lt), false, true)
+
+/** The rows that an opening leaves on the disk, sorted. */
+const history = [...onDemandRanges, { gte: spendingTable.range().gte, lt: keyedCallsRange.lt }]
+const isHistory = (key: string): boolean => history.some(range => spanOf(range).includes(key))
+/** The ranges before, between and after those. */
+const presentRanges = [...history, { gte: Uint8Array.of(0xff) }].map(({ gte }, at) => ({
+  gte: history[at - 1]?.lt ?? Uint8Array.of(0),
+  lt: gte,
+}))
+
+/** How many rows a backward scan of the history reads at once. Most such scans end within their first few rows. */
+const pageRows = 64
 
 export class PageStore implements Database {
   readonly #disk: IDBDatabase
   /** By their keys in Latin-1, which sort like the bytes. */
   readonly #rows: Map<string, Uint8Array>
+  /** The parts of the history of which `#rows` has every row. */
+  readonly #loaded: IDBKeyRange[] = []
   #records: Records
   /** Once it has rejected, every later write does. */
   #lastWrite = Promise.resolve()
@@ -89,10 +125,10 @@ export class PageStore implements Database {
       // This waits for a write that a closed browser tab has left under way.
       const reading = disk.transaction(tables)
       const [rows, records] = await Promise.all([
-        entriesOf<Uint8Array>(reading.objectStore('rows')),
+        Promise.all(presentRanges.map(range => entriesOf<Uint8Array>(reading.objectStore('rows'), spanOf(range)))),
         entriesOf<unknown>(reading.objectStore('records')),
       ])
-      const store = new PageStore(disk, new Map(rows), Object.fromEntries(records))
+      const store = new PageStore(disk, new Map(rows.flat()), Object.fromEntries(records))
       store.#isReadOnly = isReadOnly
       if ((store.get(formatKey)?.[0] ?? 0) <= newestFormat) return store
       throw new MupibError('store_newer', 'a later version of this page has written the store')
@@ -114,19 +150,48 @@ export class PageStore implements Database {
 
   get(key: Uint8Array): Uint8Array | undefined {
     this.#checkOpen()
-    return this.#rows.get(toLatin1(key))
+    const text = toLatin1(key)
+    const value = this.#rows.get(text)
+    // A row that is taken for missing could make the wallet pay again.
+    assert(value || !isHistory(text) || this.#loaded.some(span => span.includes(text)), 'a row is not loaded')
+    return value
+  }
+
+  async load(range: KeyRange): Promise<void> {
+    for (const [key, value] of await entriesOf<Uint8Array>(this.#onDisk(), spanOf(range))) this.#rows.set(key, value)
+    this.#loaded.push(spanOf(range))
+  }
+
+  #onDisk(): IDBObjectStore {
+    this.#checkOpen()
+    return this.#disk.transaction('rows').objectStore('rows')
   }
 
   has(key: Uint8Array): boolean {
     return this.get(key) !== undefined
   }
 
-  async *iterate({ gte, lt, reverse, limit }: IterateOptions): AsyncIterable<[Uint8Array, Uint8Array]> {
+  async *iterate(options: IterateOptions): AsyncIterable<[Uint8Array, Uint8Array]> {
     this.#checkOpen()
-    const [first, end] = [toLatin1(gte), toLatin1(lt)]
-    const keys = [...this.#rows.keys()].filter(key => key >= first && key < end).sort()
-    if (reverse) keys.reverse()
-    yield* keys.slice(0, limit).map((key): [Uint8Array, Uint8Array] => [fromLatin1(key), this.#rows.get(key)!])
+    const { reverse, limit } = options
+    const [first, end] = [toLatin1(options.gte), toLatin1(options.lt)]
+    if (first >= end) return
+    const isOnDisk = isHistory(first)
+    if (isOnDisk && reverse) return yield* this.#backwards(options)
+    const rows = isOnDisk
+      ? await entriesOf<Uint8Array>(this.#onDisk(), spanOf(options))
+      : [...this.#rows].filter(([key]) => key >= first && key < end).sort(([a], [b]) => (a < b ? -1 : 1))
+    for (const [key, value] of (reverse ? rows.reverse() : rows).slice(0, limit)) yield [fromLatin1(key), value]
+  }
+
+  /** Rows that change during the scan may show either way. */
+  async *#backwards({ gte, lt, limit = Infinity }: IterateOptions): AsyncIterable<[Uint8Array, Uint8Array]> {
+    for (let left = limit, end = lt; left > 0 && toLatin1(gte) < toLatin1(end); left -= pageRows) {
+      const rows = await lastOf(this.#onDisk(), spanOf({ gte, lt: end }), Math.min(left, pageRows))
+      for (const [key, value] of rows) yield [fromLatin1(key), value]
+      if (rows.length < pageRows) return
+      end = fromLatin1(rows.at(-1)![0])
+    }
   }
 
   /** Every write is synced. */
@@ -166,7 +231,7 @@ export class PageStore implements Database {
   async compact(): Promise<void> {}
 
   async approximateSize(): Promise<number> {
-    return [...this.#rows].reduce((bytes, [key, value]) => bytes + key.length + value.length, 0)
+    return (await navigator.storage.estimate()).usage ?? 0
   }
 
   async close(): Promise<void> {

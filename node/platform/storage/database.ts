@@ -57,6 +57,8 @@ export interface Database {
    * caller must verify the parts.
    */
   partsOf?(key: Uint8Array): PartReader | undefined
+  /** Only a browser's store has this. It cannot `get` the rows of a wallet's history until they are loaded or written. */
+  load?(range: KeyRange): Promise<void>
   /** Returns whether there is a value, without reading one that lies in the value log. Throws like `get`. */
   has(key: Uint8Array): boolean
   /**

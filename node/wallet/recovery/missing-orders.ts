@@ -138,15 +138,26 @@ export class MissingOrders {
   async *#missingAt(bank: string, patience?: CallLimits): AsyncGenerator<MissingOrder> {
     const { store } = this.#state
     const orders = readOrders(await this.#parties.bank(bank, bankRequests.withdrawals(), patience))
+    await store.loadGroups()
+    // An unknown certificate counts as this bank's: a restored wallet may not have heard of the newer ones yet.
+    const arrivedFrom = (issuers: readonly Digest[], { publication }: ListedOrder): number =>
+      Math.max(
+        0,
+        ...issuers
+          .filter(issuer => (this.#home.members.bankOf(issuer)?.name ?? bank) === bank)
+          .map(issuer => arrivedOf(store.group(issuer, publication))),
+      )
+    // If every order has arrived, the wallet need not read its whole journal.
+    const before = await this.#issuers()
+    if (orders.every(listed => arrivedFrom(before, listed) >= listed.count)) return
     const known = new Map<string, (number | undefined)[]>()
     for await (const entry of store.newest(Number.POSITIVE_INFINITY))
       if (entry.kind === 'withdrawal') known.set(entry.order, [...(known.get(entry.order) ?? []), entry.publication])
-    // An unknown certificate counts as this bank's: a restored wallet may not have heard of the newer ones yet.
-    const issuers = (await this.#issuers()).filter(issuer => (this.#home.members.bankOf(issuer)?.name ?? bank) === bank)
+    const issuers = await this.#issuers()
     for (const listed of orders) {
       const { order, count, publication } = listed
       // Count tokens by their publication, because a backup holds tokens without the orders that brought them.
-      const arrived = Math.max(0, ...issuers.map(issuer => arrivedOf(store.group(issuer, publication))))
+      const arrived = arrivedFrom(issuers, listed)
       const filled = known.get(order)
       if (arrived >= count || filled?.includes(undefined)) continue
       if (arrived === 0 && filled?.some(by => by === publication || publication === 0)) continue

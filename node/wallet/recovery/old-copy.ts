@@ -20,7 +20,7 @@ import { toMupibError } from '../../platform/runtime/errors.ts'
 import { atMost } from '../../platform/runtime/timers.ts'
 import type { WalletContext } from '../context.ts'
 import type { WalletHome } from '../home.ts'
-import { byAge } from '../rules.ts'
+import { oldestOf, placesIn } from '../inventory.ts'
 import { askedMax, statesAt } from './restored.ts'
 
 /**
@@ -76,8 +76,8 @@ export async function refuseOldCopy(context: WalletContext): Promise<void> {
 async function lacksReturn(context: WalletContext): Promise<boolean> {
   const { state } = context
   const now = Date.now()
-  const spendable = state.tokensIn('free').filter(({ group }) => group.payBy > now)
-  const oldest = spendable.sort(byAge).slice(0, askedMax)
+  const spendable = state.runsIn('free').filter(({ group }) => group.payBy > now)
+  const oldest = placesIn(oldestOf(spendable, askedMax))
   // An error from the bank must not stop a payment.
   const states = await statesAt(context, 'bank', oldest).catch(() => {})
   return !!states && oldest.some((token, at) => states[at] !== 'unknown' && state.isUnchanged(token))

@@ -107,7 +107,8 @@ export class WalletRecovery implements WalletRecoveryHooks {
 
   /** Returns tokens that are too old to pay with. Those that recovery has just obtained may be about to expire. */
   async #returnLate(): Promise<readonly Outcome[]> {
-    const late = this.#context.state.tokensIn('free').filter(({ group }) => group.payBy <= Date.now())
+    const { state } = this.#context
+    const late = state.tokensOf(state.runsIn('free').filter(({ group }) => group.payBy <= Date.now()))
     return returnToBank(this.#context, this, late)
   }
 

@@ -39,7 +39,7 @@ import { auditorRequests } from '../../party/requests/auditor.ts'
 import { bankRequests } from '../../party/requests/bank.ts'
 import { partsOf } from '../../platform/runtime/parts.ts'
 import type { WalletContext } from '../context.ts'
-import { type OwnToken, tokenName } from '../rules.ts'
+import { type OwnToken, type TokenId, tokenName } from '../rules.ts'
 import { checkBankServes, issuerOf, isUnsigned } from '../state.ts'
 import type { Restoration } from '../store.ts'
 
@@ -57,7 +57,7 @@ type Known = (typeof knownStates)[number]
 export async function statesAt(
   { home, parties }: WalletContext,
   party: 'bank' | 'auditor',
-  tokens: readonly LooseToken[],
+  tokens: readonly TokenId[],
   auditor = home.own.auditor,
 ): Promise<Known[]> {
   const { members } = home

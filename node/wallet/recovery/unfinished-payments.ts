@@ -40,6 +40,7 @@ export async function takeBackTokens(
   const { answer, block, time } = authorization.statement
   if (!isGivenUp(answer) || block !== 0) return entry
   await waitForRejection(home, time)
+  await state.store.loadGroups()
   // A restored wallet may lack the group of an expired token, because backups leave those out.
   const tokens = payment.tokens.filter(({ group }) => state.store.group(group.bank, group.publication))
   const declined: PaymentEntry = { ...entry, authorization, state: 'declined' }

@@ -6,7 +6,6 @@ import { openAccount } from '../../testing/parties/bank.ts'
 import type { PartyWorld } from '../../testing/parties/party-world.ts'
 import type { PaymentEntry } from '../entries.ts'
 import type { WalletHome } from '../home.ts'
-import type { TokenState } from '../rules.ts'
 import { WalletStore } from '../store.ts'
 
 /** Starts an auditor and the vendor `shop`. */
@@ -35,20 +34,22 @@ export async function walletWithHistory(world: PartyWorld, name: string, payment
     const publication = 1_000 + Math.floor(copy / 40)
     const paid: PaymentEntry = { ...entry, number: entry.number + copy }
     const open: PaymentEntry = { ...paid, state: 'open', authorization: undefined, receipt: undefined }
-    const change = (state: TokenState | undefined) =>
-      entry.payment.tokens.map(({ signature }, at) => {
-        const token = { group: { ...group, publication }, index: (copy % 40) * 5 + at, signature }
-        return store.putChange({ name: '', token, state })
-      })
+    const run = { group: { ...group, publication }, index: (copy % 40) * 5, count: 5 }
+    const tokens = entry.payment.tokens.map(({ signature }, at) => ({ ...run, index: run.index + at, signature }))
     await store.write([
       ...(copy % 40 === 0 ? [store.putGroup({ ...stored, group: { ...group, publication } })] : []),
-      ...change({ kind: 'free' }),
-      ...change({ kind: 'pledged', to: entry.digest }),
+      ...tokens.map(token => store.putSignature(token)),
+      store.putRun({ ...run, state: { kind: 'pledged', to: entry.digest } }),
       ...store.putEntry(open),
       spendingTable.put([now - payments + copy], 5n),
       store.putTotals(totals),
     ])
-    await store.write([...change(undefined), ...store.putEntry(paid), store.putTotals(totals)])
+    await store.write([
+      store.putRun({ ...run, state: undefined }),
+      ...tokens.map(token => store.dropSignature(token)),
+      ...store.putEntry(paid),
+      store.putTotals(totals),
+    ])
   }
   await store.close()
   return home

@@ -53,8 +53,8 @@ export function publicWallet(core: FullWallet, onClose = (): void => {}): Wallet
       return async (input, init) => (await client.fetch(limits, input, init)).response
     },
     balance: () => ({
-      available: Number(worthOf(state.tokensIn('free').filter(({ group }) => group.payBy > Date.now()))),
-      pledged: Number(worthOf(state.tokensIn('pledged'))),
+      available: Number(worthOf(state.runsIn('free').filter(({ group }) => group.payBy > Date.now()))),
+      pledged: Number(worthOf(state.runsIn('pledged'))),
     }),
     async withdraw(amount) {
       await core.withdrawAmount(readAmount(core, 'the amount', amount))

@@ -52,6 +52,11 @@ export class StoredCalls {
     return tables.keyedCalls.put([key], call)
   }
 
+  /** Lets a browser read a key's call with `keyedCall`. */
+  async loadKeyedCall(key: Digest): Promise<void> {
+    await this.#database.load?.(tables.keyedCalls.range({ under: [key] }))
+  }
+
   keyedCall(key: Digest): KeyedCall | undefined {
     return tables.keyedCalls.get(this.#database, [key])
   }

@@ -7,7 +7,7 @@ import { FullWallet } from '../../../../node/extensions/wallet.ts'
 import { unlessAborted } from '../../../../node/platform/runtime/interrupt.ts'
 import { atMost } from '../../../../node/platform/runtime/timers.ts'
 import { copyStore } from '../../../../node/platform/storage/level-database.ts'
-import { byAge, tokenName } from '../../../../node/wallet/rules.ts'
+import { byAge } from '../../../../node/wallet/rules.ts'
 import type { WalletStore } from '../../../../node/wallet/store.ts'
 import { bytesOfHex } from '../../../../proto/bytes.ts'
 import { MupibError } from '../../../../proto/errors.ts'
@@ -102,8 +102,8 @@ export const oldWallet: Begin<'oldWallet'> = async ({ purchases, supervisor, rec
   const tryCopy = async ({ home, state, tokenValue }: FullWallet): Promise<void> => {
     const copy = await FullWallet.open({ home: { ...home, store: home.store + ending } })
     try {
-      const [next] = copy.state.tokensIn('free').sort(byAge)
-      if (!next || state.tokens.has(tokenName(next))) return
+      const [next] = copy.state.runsIn('free').sort(byAge)
+      if (!next || state.tokens.has(next)) return
       await copy.pay({
         vendor: supervisor.files.vendors[0]!.name,
         item: 'product',
