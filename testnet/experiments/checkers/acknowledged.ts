@@ -3,8 +3,9 @@
 // it confirmed; this is checked only for auditors that can be asked.
 
 import { groupBy } from '../../../node/platform/runtime/lists.ts'
+import { counted } from '../../../proto/formatting.ts'
 import type { Checker } from '../history.ts'
-import { brief, counted, eventsOf, Inquiry, soundOf } from './inquiry.ts'
+import { brief, eventsOf, Inquiry, soundOf } from './inquiry.ts'
 
 export const acknowledgedSurvive: Checker = run => {
   const inquiry = new Inquiry('I3')

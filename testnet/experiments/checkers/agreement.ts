@@ -1,6 +1,8 @@
 // I1: no two honest nodes make different blocks final at a height, no node goes back on one, and each block continues the one below it.
+
+import { counted } from '../../../proto/formatting.ts'
 import type { Checker } from '../history.ts'
-import { brief, counted, type EventOf, honestFinals, Inquiry } from './inquiry.ts'
+import { brief, type EventOf, honestFinals, Inquiry } from './inquiry.ts'
 
 /** Compares each block across the nodes that made it final. A block seen at one node only does not count as checked. */
 export const agreement: Checker = run => {

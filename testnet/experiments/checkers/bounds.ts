@@ -1,9 +1,10 @@
 // I12: memory, file descriptors and queues stay bounded during a flood. The growth allowed after the flood begins is
 // derived from the node's own limits, each of which bounds one resource that a client or a stranger can tie up.
 import { networkLimits } from '../../../node/platform/p2p/limits.ts'
+import { counted } from '../../../proto/formatting.ts'
 import { limits } from '../../../proto/limits.ts'
 import type { Checker } from '../history.ts'
-import { counted, type EventOf, Inquiry } from './inquiry.ts'
+import { type EventOf, Inquiry } from './inquiry.ts'
 
 const MiB = 1024 * 1024
 

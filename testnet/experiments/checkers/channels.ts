@@ -4,8 +4,10 @@
 // - F1, fair exchange: an honest party loses at most one unit, or, for a client that pays ahead, the units paid ahead.
 //   A client's loss is the money that it spent, or cannot get back, for units that never arrived. A till's loss is what
 //   it delivered without being paid.
+
+import { counted } from '../../../proto/formatting.ts'
 import type { Checker, Run } from '../history.ts'
-import { brief, counted, type EventOf, eventsOf, Inquiry, revokedIn } from './inquiry.ts'
+import { brief, type EventOf, eventsOf, Inquiry, revokedIn } from './inquiry.ts'
 
 interface ChannelSeen {
   readonly agreed: EventOf<'channel'>

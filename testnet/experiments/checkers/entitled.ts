@@ -1,7 +1,9 @@
 // I8: every final record that was not refused has a signer whose role allows that kind of record, and who was still a
 // member at that height. Memberships and revocations take effect at the height after their own (R6).
+
+import { counted } from '../../../proto/formatting.ts'
 import type { Checker, Run } from '../history.ts'
-import { brief, counted, eventsOf, honestFinals, Inquiry, phaseAt, revokedIn } from './inquiry.ts'
+import { brief, eventsOf, honestFinals, Inquiry, phaseAt, revokedIn } from './inquiry.ts'
 
 const roles: Readonly<Record<string, readonly string[]>> = {
   membership: ['authority'],

@@ -1,8 +1,10 @@
 // I15: each epoch has one charter, and every final block belongs to the epoch that the last charter below it began.
 // I16: pruned and restored nodes hold the same blocks and verdicts as archives.
+
+import { counted } from '../../../proto/formatting.ts'
 import { epochOfView } from '../../../proto/views.ts'
 import type { Checker, Place } from '../history.ts'
-import { brief, counted, eventsOf, honestFinals, Inquiry, soundOf } from './inquiry.ts'
+import { brief, eventsOf, honestFinals, Inquiry, soundOf } from './inquiry.ts'
 
 export const epochsFollow: Checker = run => {
   const inquiry = new Inquiry('I15')

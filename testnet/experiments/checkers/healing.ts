@@ -7,20 +7,10 @@
 
 import { sum } from '../../../node/platform/runtime/lists.ts'
 import { faultsTolerated, quorumOf } from '../../../proto/chain.ts'
+import { counted } from '../../../proto/formatting.ts'
 import type { ActionName } from '../file/manifest.ts'
 import type { Checker, Place, Run } from '../history.ts'
-import {
-  counted,
-  endOf,
-  epochAt,
-  eventsOf,
-  firstFinals,
-  graphsAt,
-  honestOf,
-  Inquiry,
-  phaseAt,
-  soundOf,
-} from './inquiry.ts'
+import { endOf, epochAt, eventsOf, firstFinals, graphsAt, honestOf, Inquiry, phaseAt, soundOf } from './inquiry.ts'
 
 /** How long the ledger took to decide again after one fault or all faults ended, and the bound, in milliseconds. */
 export interface Recovery {

@@ -5,8 +5,6 @@ import { type Graph, hasLink, reachedFrom } from '../../network/fault-proxy/topo
 import { type InvariantId, invariants } from '../file/invariants.ts'
 import type { Finding, HistoryEvent, Place, Run, Seen } from '../history.ts'
 
-export { counted } from '../../../proto/formatting.ts'
-
 /** A finding lists this many violations, and only counts the rest. */
 const evidenceMax = 5
 

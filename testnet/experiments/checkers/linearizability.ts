@@ -6,8 +6,10 @@
 // different tokens must also agree on the answered records.
 //
 // The check covers what probes spend: genuine tokens, in signed payments that each appear in one record.
+
+import { counted } from '../../../proto/formatting.ts'
 import type { Checker, Run, TokenSpent } from '../history.ts'
-import { brief, counted, eventsOf, Inquiry } from './inquiry.ts'
+import { brief, eventsOf, Inquiry } from './inquiry.ts'
 
 /**
  * What one record did to one token, at some time from `fromMs` to `toMs`. For an unanswered record, `toMs` is infinite,

@@ -1,8 +1,10 @@
 // I6: in tokens, issued = held + queued + consumed but unredeemed + redeemed + taken back + expired unspent. Account
 // balances and channel escrow are checked separately, in minor units. The books of banks, auditors and vendors agree.
+
+import { counted } from '../../../proto/formatting.ts'
 import type { Checker } from '../history.ts'
 import { checkChannelMoney } from './channels.ts'
-import { counted, eventsOf, Inquiry } from './inquiry.ts'
+import { eventsOf, Inquiry } from './inquiry.ts'
 
 export const moneyBalances: Checker = run => {
   const inquiry = new Inquiry('I6')

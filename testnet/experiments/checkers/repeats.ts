@@ -2,8 +2,9 @@
 // A record with an unknown result may be decided later, but a decided record is never refused afterwards.
 
 import { groupBy } from '../../../node/platform/runtime/lists.ts'
+import { counted } from '../../../proto/formatting.ts'
 import type { Checker, TokenSpent } from '../history.ts'
-import { brief, counted, type EventOf, eventsOf, honestFinals, Inquiry } from './inquiry.ts'
+import { brief, type EventOf, eventsOf, honestFinals, Inquiry } from './inquiry.ts'
 
 const answerOf = (height: number | undefined, tokens: readonly TokenSpent[]): string =>
   `${height ?? ''} ${tokens.map(({ serial, payload, verdict, use }) => `${serial}/${payload}=${verdict}${use ?? ''}`).join(' ')}`

@@ -1,9 +1,10 @@
 // I4: the store of a node that crashed equals, byte for byte, that of a node that did not. I5: honest nodes have equal
 // state roots at every height.
 
+import { counted } from '../../../proto/formatting.ts'
 import type { ActionName } from '../file/manifest.ts'
 import type { Checker, Place, Run } from '../history.ts'
-import { brief, counted, type EventOf, eventsOf, honestOf, Inquiry, soundOf } from './inquiry.ts'
+import { brief, type EventOf, eventsOf, honestOf, Inquiry, soundOf } from './inquiry.ts'
 
 /** Faults that kill a process without a graceful shutdown. */
 const crashing: ReadonlySet<ActionName> = new Set(['kill', 'killAtBoundary', 'powerLoss', 'tornTail'])

@@ -1,6 +1,8 @@
 // I2: no token is consumed twice. The check combines the answers that clients got with the decisions that nodes stored.
+
+import { counted } from '../../../proto/formatting.ts'
 import type { Checker } from '../history.ts'
-import { brief, counted, eventsOf, Inquiry } from './inquiry.ts'
+import { brief, eventsOf, Inquiry } from './inquiry.ts'
 
 interface Use {
   readonly record: string

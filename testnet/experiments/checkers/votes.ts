@@ -2,9 +2,11 @@
 // Notarize votes of one key and view, nor evidence against the key (rule 9). A node whose store was wiped or replaced
 // by an old copy is suspended before it votes again (rule 8c). A vote that may date from before the loss is only
 // compared with the key's other votes; the consensus search is stricter, because it sees each vote as it is sent.
+
+import { counted } from '../../../proto/formatting.ts'
 import { epochOfView } from '../../../proto/views.ts'
 import type { Checker } from '../history.ts'
-import { brief, counted, type EventOf, eventsOf, honestOf, Inquiry } from './inquiry.ts'
+import { brief, type EventOf, eventsOf, honestOf, Inquiry } from './inquiry.ts'
 
 /** What the checker knows of one honest key. */
 interface Signer {

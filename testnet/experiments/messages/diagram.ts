@@ -1,8 +1,8 @@
 // Draws a violation as a sequence diagram: a lane for each validator, and a row for each step, with its words beside it.
 // Rows have equal heights, so the picture shows the order of events and not their distance in time.
 import { palette } from '../../../cli/terminal/palette.ts'
+import { counted } from '../../../proto/formatting.ts'
 import { escapeText, shortNumbers } from '../../shared/drawing.ts'
-import { counted } from '../checkers/inquiry.ts'
 import type { DiagramStep, ViolationDiagram } from '../report.ts'
 import { viewText } from './violation.ts'
 

@@ -1,8 +1,9 @@
 // Rules of money that follow from the expiries, trust and dispute windows of a run's records.
+
+import { counted } from '../../../proto/formatting.ts'
 import { limits } from '../../../proto/limits.ts'
 import {
   brief,
-  counted,
   eventsOf,
   honestOf,
   Inquiry,

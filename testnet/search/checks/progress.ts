@@ -3,11 +3,11 @@ import { waitMsMax } from '../../../node/auditor/authorization/intake.ts'
 import { clientSettings } from '../../../node/party/ledger-client/settings.ts'
 import { pauses } from '../../../node/till/retries.ts'
 import { leaderOf } from '../../../proto/chain.ts'
+import { counted } from '../../../proto/formatting.ts'
 import { firstViewOf } from '../../../proto/views.ts'
 import { recoveryOf, verdictBoundMs } from '../../experiments/checkers/healing.ts'
 import {
   brief,
-  counted,
   doubtedIn,
   epochAt,
   eventsOf,

@@ -1,5 +1,7 @@
 // Rules for what a store keeps across the death of its process.
-import { brief, counted, eventsOf, Inquiry } from '../../experiments/checkers/inquiry.ts'
+
+import { counted } from '../../../proto/formatting.ts'
+import { brief, eventsOf, Inquiry } from '../../experiments/checkers/inquiry.ts'
 import type { Checker, Run } from '../../experiments/history.ts'
 import { damageCodes } from '../../experiments/runner/damage.ts'
 import { floodClient } from '../../load/flood-records.ts'
