@@ -52,3 +52,9 @@ test.for([
 test("an option holds a file's settings", () => {
   expect(ownFileOf('./a,b.ts,k=0.5,on=true,word=x=y')).toEqual({ file: './a,b.ts', k: 0.5, on: true, word: 'x=y' })
 })
+
+test('a mistyped setting is refused, but not one that is read by a computed name or only in some cases', () => {
+  const code = { 'mine.ts': "var adversary = { default: given => () => given['t' + 0] ?? given.middle }" }
+  expect(termsOf({ ...file, t0: 0.5, middle: 0.2 }, code, 1, 'floor').curve).toEqual([0.5, 0.5])
+  expect(() => termsOf({ ...file, t0: 0.5, midle: 0.2 }, code, 1, 'floor')).toThrow('it has no setting "midle"')
+})

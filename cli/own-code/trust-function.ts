@@ -5,10 +5,14 @@ import { type Rounding, type TrustModel, trustModels } from '../../proto/records
 import type { CurveTerms } from '../../proto/trust/trust.ts'
 import { blaming, madeBy, type OwnCode, type OwnFile, ownFileOf, type TrustFunction } from './load.ts'
 
-/** Returns T(0) to T(W0). Throws `bad_input` if the function fails or is no trust function. */
+/** Returns T(0) to T(W0). Throws `bad_input` if the function fails, is no trust function or lacks a given setting. */
 export const curveOf = ({ file, ...settings }: OwnFile, code: OwnCode, w0: number): number[] =>
   blaming('trust function', file, () => {
-    const trustAt = madeBy<ReturnType<TrustFunction>>(code[file]!, settings)
+    // The function may read a setting under a computed name, or only in some cases. So a setting counts as mistyped
+    // only if the function has not read it, and its code does not name it either.
+    const known = new Set<unknown>(code[file]!.match(/\w+/g))
+    const watched = new Proxy(settings, { get: (given, key) => known.add(key) && Reflect.get(given, key) })
+    const trustAt = madeBy<ReturnType<TrustFunction>>(code[file]!, watched)
     const curve: number[] = []
     for (let gamma = 0; gamma <= w0; gamma++) {
       const trust = trustAt(gamma, w0)
@@ -19,6 +23,8 @@ export const curveOf = ({ file, ...settings }: OwnFile, code: OwnCode, w0: numbe
         throw new Error(`${found}, and must not rise above the ${curve.at(-1)} before it`)
       curve.push(trust)
     }
+    const unknown = Object.keys(settings).find(key => !known.has(key))
+    if (unknown !== undefined) throw new Error(`it has no setting "${unknown}"`)
     return curve
   })
 
