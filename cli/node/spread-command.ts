@@ -14,9 +14,13 @@ const publication = (name: string): Named => [`publication ${name}`, name]
 
 /** Asks the auditor in --dir for a user's token block, which is the last one unless a number is given. */
 async function tokenBlockOf(output: Output, user: string, wanted: number | undefined): Promise<Named> {
-  const { allBlocks } = await import('../../node/auditor/operations.ts')
-  const blocks = await withAuditor(output, operations => allBlocks(after => operations.blocks({ user, after })))
-  const block = blocks.findLast(({ number }) => wanted === undefined || number === wanted)
+  const block = await withAuditor(output, async operations => {
+    const [queue] = await operations.queue({ user })
+    const number = wanted ?? Number(queue?.awaitedBlock ?? queue?.decidedBlocks)
+    if (!queue || !number) return undefined
+    const page = await operations.blocks({ user, after: `${queue.user}-${number - 1}` })
+    return page.find(row => row.number === number)
+  })
   if (block) return [`token block ${block.number} of ${user}`, block.digest]
   throw new MupibError('not_found', `the auditor has sent no such token block of ${user}`, {
     hint: '"mupib auditor blocks" lists the token blocks, and "mupib auditor flush" sends what is queued',

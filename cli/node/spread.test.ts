@@ -1,11 +1,14 @@
 // `node spread` and the metrics of arrivals, on validators in this process that get records by all three ways.
-import { afterAll, beforeAll, expect, it } from 'vitest'
+import { afterAll, beforeAll, expect, it, vi } from 'vitest'
 import { TestNetwork } from '../../node/testing/network.ts'
 import { RawClient } from '../../node/testing/peers.ts'
 import { Hand } from '../../node/testing/records.ts'
 import { eventually, until } from '../../node/testing/waiting.ts'
 import { run } from '../testing/in-process.ts'
 import type { SpreadRow } from './spread.ts'
+
+const auditor = vi.hoisted(() => ({ queue: vi.fn(), blocks: vi.fn() }))
+vi.mock('../auditor/lazy.ts', () => ({ withAuditor: (_: unknown, work: (of: unknown) => unknown) => work(auditor) }))
 
 let net: TestNetwork
 let bank: Hand
@@ -87,4 +90,18 @@ it('counts a record of a missed block as fetched, and says that a restarted vali
 
 it.each(['bank-999', 'bank-0', 'auditor-1', 'bank-1-7', 'ab'.repeat(32)])('finds no %s', async name => {
   expect(await spread(name)).toMatchObject({ exitCode: 1, errors: expect.stringContaining('not_found') })
+})
+
+it.for([
+  [[], { awaitedBlock: null, decidedBlocks: 900 }, 900],
+  [[], { awaitedBlock: 901, decidedBlocks: 900 }, 901],
+  [['7'], { awaitedBlock: 901, decidedBlocks: 900 }, 7],
+] as const)("reads one page of a user's token blocks, for %j and %j", async ([given, queue, number]) => {
+  auditor.queue.mockResolvedValue([{ user: 'key', ...queue }])
+  auditor.blocks
+    .mockReset()
+    .mockResolvedValueOnce([{ number, digest: 'ab'.repeat(32) }])
+    .mockResolvedValue([])
+  expect((await spread('ann', ...given)).errors).toContain(`has token block ${number} of ann`)
+  expect(auditor.blocks.mock.calls).toEqual([[{ user: 'ann', after: `key-${number - 1}` }]])
 })
