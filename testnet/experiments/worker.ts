@@ -1,5 +1,8 @@
 // A worker process for simulated runs: receives trials, and answers with their results.
+import { enableCompileCache, flushCompileCache } from 'node:module'
+import { fileURLToPath } from 'node:url'
 import { Worker } from 'node:worker_threads'
+import { freshBuild } from '../../cli/built.js'
 import { MupibError } from '../../proto/errors.ts'
 import { printable } from '../../proto/formatting.ts'
 import { answerTo, type Failure, type WorkAnswer, type WorkOrder } from './trials.ts'
@@ -10,6 +13,10 @@ new Worker(watch, { eval: true, execArgv: [] }).unref()
 // Ctrl-C reaches every process of the terminal. Ignore it here, because the parent ends its workers.
 process.on('SIGINT', () => {})
 
+// The simulated build has 12 MB of code. Its cache lies where cli/mupib.js has its own, and is as safe.
+const built = freshBuild('cli/main.ts')
+if (built) enableCompileCache(fileURLToPath(new URL('compile-cache', built)))
+
 export default async function answer(order: WorkOrder): Promise<WorkAnswer | Failure> {
   const progress = (line: string): void => void (order.showsProgress && process.stderr.write(`${printable(line)}\n`))
   try {
@@ -17,5 +24,8 @@ export default async function answer(order: WorkOrder): Promise<WorkAnswer | Fai
   } catch (error) {
     if (error instanceof MupibError) return { failure: error.toJSON() }
     throw error
+  } finally {
+    // Node would write the cache at the exit, but the parent kills its workers.
+    flushCompileCache()
   }
 }
