@@ -13,7 +13,7 @@ new Worker(watch, { eval: true, execArgv: [] }).unref()
 // Ctrl-C reaches every process of the terminal. Ignore it here, because the parent ends its workers.
 process.on('SIGINT', () => {})
 
-// The simulated build has 12 MB of code. Its cache lies where cli/mupib.js has its own, and is as safe.
+// A worker does not inherit the compile cache of cli/mupib.js, and it loads the large libraries that draw a report.
 const built = freshBuild('cli/main.ts')
 if (built) enableCompileCache(fileURLToPath(new URL('compile-cache', built)))
 

@@ -6,7 +6,7 @@
 import type { EngineRun, SimulatedBuild } from '../experiments/engine.ts'
 import type { Manifest } from '../experiments/file/manifest.ts'
 import { nodesOf } from '../experiments/file/validators.ts'
-import { loadSimulated } from '../simulated/build.ts'
+import { keepCompiledCode, loadSimulated } from '../simulated/build.ts'
 import { type PlantedBug, patchesOf, plant } from './bugs/change.ts'
 import { writtenManifest } from './bugs/schedules.ts'
 import { checkWhole } from './checks/index.ts'
@@ -71,6 +71,7 @@ async function runChecked(manifest: Manifest, seed: number, { bug, print }: Whol
   const seeds = { seed: scheduleSeedOf(seed), worldSeed: seed }
   const options = { ...seeds, folder: '', progress: () => {}, trace: print, signal, eventsMax: eventsMaxOf(manifest) }
   const run = await runSimulated(manifest, options).catch((error: Error) => error)
+  keepCompiledCode()
   if (!('history' in run)) {
     const violations = [{ invariant: 'I9', text: `the run breaks off: ${run.message}` }]
     return { seed, outcome: 'fail', violations, traceHash: '0', manifest, history: [], reached }

@@ -23,11 +23,13 @@ export function forkTypeScript(file: URL, args: readonly string[], options: Fork
 
 // Flags for workers. All cores are busy, so GC helper threads would only compete for them. With a large young
 // generation, most of a short task's objects die before they are copied, provided that V8 does not pretenure them.
+// The old generation grows in large steps, as that of a validator does.
 const workerFlags = [
   '--single-threaded-gc',
   '--min-semi-space-size=64',
   '--max-semi-space-size=64',
   '--no-allocation-site-pretenuring',
+  '--heap-growing-percent=300',
 ]
 
 /** How long a worker may idle between two orders, and how long it may take to end on a busy machine. */

@@ -1,8 +1,10 @@
+import { readdirSync } from 'node:fs'
+import { basename } from 'node:path'
 import { describe, expect, it, vi } from 'vitest'
 import { describeDatabase } from '../../node/testing/storage/database-suite.ts'
 import { withTempFolder } from '../../node/testing/storage/temp-folder.ts'
 import { writeThree } from './build.fixture.ts'
-import { buildSimulated, loadSimulated } from './build.ts'
+import { buildSimulated, keepCompiledCode, loadSimulated } from './build.ts'
 
 type Fixture = typeof import('./build.fixture.ts')
 
@@ -101,6 +103,17 @@ describe('the simulated build', () => {
     ]
     const loaded = await Promise.all([[], ['a'], ['a', 'b']].map(switches => loadSimulated(file, planted, switches)))
     expect(loaded.map(({ systemRandom }) => systemRandom())).toEqual([0, 1, 3])
+  })
+
+  it('keeps the compiled code of a build, and makes another instance from it', async () => {
+    const file = 'node/platform/runtime/backoff.ts'
+    const planted = [{ file, find: 'randomInt(2 ** 32) / 2 ** 32', replace: 'switches_.size' }]
+    const load = (...on: string[]) => loadSimulated<{ systemRandom(): number }>(file, planted, on)
+    expect((await load()).systemRandom()).toBe(0)
+    keepCompiledCode()
+    const url = await buildSimulated(file, planted)
+    expect(readdirSync(new URL('.', url))).toContainEqual(expect.stringContaining(`${basename(url)}.`))
+    expect((await load('a', 'b')).systemRandom()).toBe(2)
   })
 
   it('plants bugs, and refuses those that do not fit', async () => {
