@@ -4,11 +4,9 @@ import { TestNetwork } from '../../node/testing/network.ts'
 import { RawClient } from '../../node/testing/peers.ts'
 import { Hand } from '../../node/testing/records.ts'
 import { eventually, until } from '../../node/testing/waiting.ts'
+import * as lazy from '../auditor/lazy.ts'
 import { run } from '../testing/in-process.ts'
 import type { SpreadRow } from './spread.ts'
-
-const auditor = vi.hoisted(() => ({ queue: vi.fn(), blocks: vi.fn() }))
-vi.mock('../auditor/lazy.ts', () => ({ withAuditor: (_: unknown, work: (of: unknown) => unknown) => work(auditor) }))
 
 let net: TestNetwork
 let bank: Hand
@@ -97,11 +95,9 @@ it.for([
   [[], { awaitedBlock: 901, decidedBlocks: 900 }, 901],
   [['7'], { awaitedBlock: 901, decidedBlocks: 900 }, 7],
 ] as const)("reads one page of a user's token blocks, for %j and %j", async ([given, queue, number]) => {
-  auditor.queue.mockResolvedValue([{ user: 'key', ...queue }])
-  auditor.blocks
-    .mockReset()
-    .mockResolvedValueOnce([{ number, digest: 'ab'.repeat(32) }])
-    .mockResolvedValue([])
+  const blocks = vi.fn(async () => []).mockResolvedValueOnce([{ number, digest: 'ab'.repeat(32) }] as never)
+  const auditor = { blocks, queue: async () => [{ user: 'key', ...queue }] }
+  using _ = vi.spyOn(lazy, 'withAuditor').mockImplementation((_output, work) => work(auditor as never))
   expect((await spread('ann', ...given)).errors).toContain(`has token block ${number} of ann`)
-  expect(auditor.blocks.mock.calls).toEqual([[{ user: 'ann', after: `key-${number - 1}` }]])
+  expect(blocks.mock.calls).toEqual([[{ user: 'ann', after: `key-${number - 1}` }]])
 })
