@@ -55,7 +55,12 @@ export default defineConfig({
     // Tests wait for clocks, disks and each other a third of the time, so this keeps two cores busy, and no more.
     maxWorkers: 3,
     // As in testnet/shared/worker-pool.ts: every core is busy, and most of what a test allocates is soon garbage.
-    execArgv: ['--single-threaded-gc', '--min-semi-space-size=64', '--max-semi-space-size=64', '--heap-growing-percent=300'],
+    execArgv: [
+      '--single-threaded-gc',
+      '--min-semi-space-size=64',
+      '--max-semi-space-size=64',
+      '--heap-growing-percent=300',
+    ],
     // No file leaves anything behind in its process: what is loaded, libp2p and all, is loaded once for a worker and not for each of some 150 files.
     isolate: false,
     setupFiles: ['node/testing/leftovers.ts', 'node/testing/equal-bytes.ts'],
