@@ -1,7 +1,7 @@
 import * as fs from 'node:fs'
 import * as os from 'node:os'
 import * as path from 'node:path'
-import { beforeEach, describe, expect, it } from 'vitest'
+import { beforeEach, describe, expect, it, vi } from 'vitest'
 import { CertificateChecks } from '../../node/platform/http/identity.ts'
 import { createServer } from '../../node/platform/http/server.ts'
 import type { TestNetwork } from '../../node/testing/client.ts'
@@ -16,6 +16,8 @@ import { genesisContent } from '../../proto/testing/fixtures.ts'
 import { silentFor } from '../testing/in-process.ts'
 import { verifyFile } from '../verify/verify.ts'
 import { listEvidence, showEvidence } from './evidence.ts'
+
+vi.mock('../../proto/evidence/verify.ts', { spy: true })
 
 let scene: Scene
 
@@ -152,6 +154,9 @@ describe('evidence', () => {
           expect(() => verifyFile(file, genesisFile)).toThrow(expect.objectContaining({ code: 'bad_proof' }))
         else expect(verifyFile(file, genesisFile).result).toMatchObject({ holds: true, network: 'test-net', kind })
       }
+      vi.mocked(verifyEvidence).mockClear()
+      await expect(showEvidence({ dir, http }, zeroDigest)).rejects.toMatchObject({ code: 'not_found' })
+      expect(verifyEvidence, 'pieces with other ids').not.toHaveBeenCalled()
       await expect(showEvidence({ dir, http }, finding.id.slice(0, 3))).rejects.toMatchObject({ code: 'usage' })
       // an empty list would say that nobody cheated
       await expect(listEvidence({ dir, http: 'http://127.0.0.1:1' })).rejects.toMatchObject({ code: 'unreachable' })

@@ -97,10 +97,13 @@ function withCharters(evidence: Evidence, epochs: Epochs): Evidence {
   return charters.length > 0 ? { ...evidence, charters } : evidence
 }
 
-function weigh(file: object, epochs: Epochs): Piece[] {
+/** Verifies a file, unless its id has another beginning. */
+function weigh(file: object, epochs: Epochs, begins: string): Piece[] {
   try {
     const evidence = withCharters(parseEvidence(JSON.stringify(file)), epochs)
-    return [{ item: { id: evidenceId(evidence), ...accused(evidence, epochs) }, json: evidenceToJson(evidence) }]
+    const id = evidenceId(evidence)
+    if (!id.startsWith(begins)) return []
+    return [{ item: { id, ...accused(evidence, epochs) }, json: evidenceToJson(evidence) }]
   } catch (error) {
     if (error instanceof MupibError && error.code === 'bad_proof') return []
     throw error
@@ -176,12 +179,12 @@ async function foundByAuditors(asked: AskedForEvidence, genesis: Genesis): Promi
   return answered(answers, asked).flat()
 }
 
-async function collect({ genesis: file, ...asked }: AskedForEvidence): Promise<Piece[]> {
+async function collect({ genesis: file, ...asked }: AskedForEvidence, begins = ''): Promise<Piece[]> {
   const genesis = readGenesis(file ?? genesisFileOf(asked.dir))
   const epochs = await newestEpochs(addressesOf(asked), genesis)
   const [kept, found] = await Promise.all([keptByValidators(asked, epochs), foundByAuditors(asked, genesis)])
   const weighAll = (files: readonly object[]): [Digest, Piece][] =>
-    files.flatMap(file => weigh(file, epochs)).map(piece => [piece.item.id, piece])
+    files.flatMap(file => weigh(file, epochs, begins)).map(piece => [piece.item.id, piece])
   const told = kept.map(files => new Map(weighAll(files)))
   // one of them is honest, unless the user has chosen whom to believe
   const witnessesMin = asked.http === undefined ? faultsTolerated(epochs.present.validators.length) + 1 : 1
@@ -201,7 +204,7 @@ export async function showEvidence(asked: AskedForEvidence, typed: string): Prom
   const id = beginningOf(typed) ?? typed
   if (!/^[0-9a-f]{4,64}$/.test(id))
     throw new MupibError('usage', `"${id}" names no evidence`, { hint: 'at least the first 4 characters of an id' })
-  const found = (await collect(asked)).filter(({ item }) => item.id.startsWith(id))
+  const found = await collect(asked, id)
   if (found.length > 1) throw new MupibError('usage', `${found.length} pieces of evidence begin with ${id}`)
   if (!found[0])
     throw new MupibError('not_found', `no evidence ${id} is kept`, { hint: 'mupib evidence list shows all' })
