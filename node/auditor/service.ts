@@ -67,7 +67,10 @@ function addPaymentRoutes(server: FastifyInstance, auditor: Auditor, lastSent: M
   })
   handle(server, auditorRequests.verify, async request => {
     const { digest } = request.params
-    const decided = await verdictFinder(auditor)(digest, await intake.verify(digest, callerOf(request)))
+    const decided = await verdictFinder(auditor, new Set([digest]))(
+      digest,
+      await intake.verify(digest, callerOf(request)),
+    )
     return { isInvalid: decided !== undefined && decided.verdict !== 'valid' }
   })
   handle(server, auditorRequests.inquire, async request => {

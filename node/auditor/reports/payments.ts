@@ -18,7 +18,8 @@ export interface PaymentsQuery extends Span {
   readonly after?: string | undefined
 }
 
-const paymentsPerPage = 500
+/** Each page reads its buyers' token blocks anew, so shorter pages would read the same blocks more often. */
+const paymentsPerPage = 4_000
 
 /** `verdict` is `valid`, or the reasons why tokens were not. `block` is the number of the user's token block. */
 export interface PaymentVerdicts {
@@ -28,8 +29,8 @@ export interface PaymentVerdicts {
   readonly verdicts: readonly string[]
 }
 
-/** Returns a function that finds a payment's verdict. It reads each token block only once. */
-export function verdictFinder({ context: { store } }: Auditor) {
+/** Returns a function that finds the verdict of one of these payments. It reads each token block only once. */
+export function verdictFinder({ context: { store } }: Auditor, wanted: ReadonlySet<Digest>) {
   const [read, verdicts] = [new Set<string>(), new Map<Digest, PaymentVerdicts>()]
   return async (digest: Digest, { holder, tokens }: PresentedPayment): Promise<PaymentVerdicts | undefined> => {
     const { bank, publication } = tokens[0]!.group
@@ -38,9 +39,10 @@ export function verdictFinder({ context: { store } }: Auditor) {
       const stored = !read.has(`${user} ${number}`) && store.blockAnswer(user, number)
       read.add(`${user} ${number}`)
       for (const { payload, tokens: judged } of stored ? transactionsOf(stored) : []) {
+        if (!wanted.has(payload) || verdicts.has(payload)) continue
         const faults = new Set(judged.filter(({ verdict }) => verdict !== '11').map(({ reason }) => reason))
         const decided = { verdict: [...faults].join(', ') || 'valid', verdicts: judged.map(({ verdict }) => verdict) }
-        if (!verdicts.has(payload)) verdicts.set(payload, { ...decided, block: number })
+        verdicts.set(payload, { ...decided, block: number })
       }
       if (verdicts.has(digest)) break
     }
@@ -53,7 +55,7 @@ export async function verdictsOf(auditor: Auditor, digest: Digest): Promise<Part
   // A decided block leaves the queue before its answer can be read from the store.
   await auditor.context.written()
   const payment = auditor.context.store.payments.presented(digest)?.payment
-  return (payment && (await verdictFinder(auditor)(digest, payment))) ?? {}
+  return (payment && (await verdictFinder(auditor, new Set([digest]))(digest, payment))) ?? {}
 }
 
 /** Lists a page of a user's payments under all its keys, or of a vendor's. */
@@ -74,7 +76,8 @@ export async function paymentsPage(auditor: Auditor, query: PaymentsQuery) {
   const { user, vendor } = query
   if (vendor !== undefined && (await payments.ofVendor(vendor, { limit: 1 })).length === 0)
     throw new MupibError('not_found', `no vendor "${vendor}" has presented a payment here`, { field: 'vendor' })
-  const [page, verdictOf] = [await listed(auditor, query), verdictFinder(auditor)]
+  const page = await listed(auditor, query)
+  const verdictOf = verdictFinder(auditor, new Set(page.map(({ digest }) => digest)))
   const rows = []
   for await (const { time, digest } of inTurns(page)) {
     // Of a lost store's payment, the auditor has only the digest until the vendor presents it again.

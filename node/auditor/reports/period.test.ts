@@ -7,6 +7,7 @@ import { openAccount } from '../../testing/parties/bank.ts'
 import type { Auditor } from '../auditor.ts'
 import { auditorOperations } from '../operations.ts'
 import { rebook, saleBooking } from '../settlement/journal.ts'
+import { verdictFinder } from './payments.ts'
 
 let world: AuditorWorld
 let auditor: Auditor
@@ -168,4 +169,14 @@ it('reads no more rows for its books after many sales than after few', async () 
   })
   expect(await ask().books()).toMatchObject({ vendors: [{ payments: 5_000, worth: '10000' }] })
   expect(rows).toBeLessThan(1_100)
+})
+
+it('works out the verdicts of only the payments that are asked for', async () => {
+  const user = await world.user(3)
+  for (const token of user.tokens) await world.buy(auditor, user, [token])
+  await auditor.flush()
+  const [first, second] = (await ask().payments({ user: user.key })).payments.map(({ payment }) => payment)
+  const verdictOf = verdictFinder(auditor, new Set([first]))
+  const find = digest => verdictOf(digest, auditor.context.store.payments.presented(digest)!.payment)
+  expect([await find(first), await find(second)]).toEqual([{ verdict: 'valid', verdicts: ['11'], block: 1 }, undefined])
 })
