@@ -158,7 +158,7 @@ async function update(
   if (unasked > 0) onGap(`no bank or auditor has answered for ${unasked} of the channels, whose state may have changed`)
 }
 
-/** Returns all channels of a wallet. */
+/** Updates all channels of a wallet, and returns those that are no tabs. */
 export async function showChannels(whose: Whose, onGap = (_: string): void => {}): Promise<ClientChannelShown[]> {
   return withChannels(whose, async channels => {
     await update(channels, await channels.store.channels(), onGap)

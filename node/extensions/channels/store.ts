@@ -18,7 +18,7 @@ import type { CertificateFacts } from '../../../proto/records.ts'
 import { type ChannelStatus, decodeRecordVerdict } from '../../../proto/verdict.ts'
 import { decodeRecordAnswer, encodeRecordAnswer, type RecordAnswer } from '../../../proto/wire/client-messages.ts'
 import { channelsFolder, type PartyHome } from '../../party/party-home.ts'
-import { type Codec, codec, column, type Table, table } from '../../party/table.ts'
+import { type Codec, codec, column, type ScanOptions, type Table, table } from '../../party/table.ts'
 import type { Database, WriteOp } from '../../platform/storage/database.ts'
 import { type OpenOptions, openLevelDatabase } from '../../platform/storage/level-database.ts'
 
@@ -137,10 +137,26 @@ export const tables = {
   unsettledIsComplete: table(0x89, [], codec.flag),
   /** By channel: the party's books of a tab. A channel that has this row takes vouchers, and no other payments. */
   tab: table(0x8a, [channelId], codec.json<object>()),
+  /** The tabs by their expiry, so that a list of the newest need not read the others. */
+  tabByExpiry: table(0x8f, [column.number, channelId], codec.flag),
+  /** Set once `tabByExpiry` is complete. Stores of earlier versions lack that table. */
+  tabByExpiryIsComplete: table(0x90, [], codec.flag),
   /** By unsettled channel, at a vendor: its client's consent to a joint close. */
   consent: table(0x8c, [channelId], consentCodec),
   /** By unsettled channel, at a vendor: a claim of what it has earned so far, for the case that the vendor's key changes. */
   spareClaim: table(0x8e, [channelId], { encode: encodeClaim, decode: decodeClaim }),
+}
+
+/** Asks for the tabs whose digests begin with a text, or else for so many of the newest. Without either, for all. */
+export interface AskedTabs {
+  readonly begins?: string | undefined
+  readonly newest?: number | undefined
+}
+
+/** Selects the digests that begin with a text. The bound is a byte longer than a digest, so that it includes the last. */
+function beginningWith(text: string): ScanOptions<[Digest]> {
+  if (!/^[0-9a-f]{0,64}$/.test(text)) return { before: [] }
+  return { from: [text.padEnd(64, '0')], before: [text.padEnd(66, 'f')] }
 }
 
 export class ChannelStore {
@@ -152,8 +168,8 @@ export class ChannelStore {
 
   /** Stores a channel, or with `tab` a tab. The party does so before it gives anybody its signature on the terms. */
   create(stored: StoredChannel, tab?: object): Promise<void> {
-    const { channel } = stored
-    const ofTab = tab ? [tables.tab.put([channel], tab)] : []
+    const { channel, terms } = stored
+    const ofTab = tab ? [tables.tab.put([channel], tab), tables.tabByExpiry.put([terms.expiry, channel], true)] : []
     return this.#write([tables.channel.put([channel], stored), tables.unsettled.put([channel], true), ...ofTab])
   }
 
@@ -162,8 +178,21 @@ export class ChannelStore {
     return tables.tab.get(this.database, [channel]) as Row | undefined
   }
 
-  async tabs<Row extends object>(): Promise<{ readonly channel: Digest; readonly row: Row }[]> {
-    return (await tables.tab.list(this.database)).map(({ key, value }) => ({ channel: key[0], row: value as Row }))
+  async tabs<Row extends object>({ begins = '', newest }: AskedTabs = {}): Promise<{ channel: Digest; row: Row }[]> {
+    if (newest === undefined) {
+      const rows = await tables.tab.list(this.database, beginningWith(begins))
+      return rows.map(({ key, value }) => ({ channel: key[0], row: value as Row }))
+    }
+    if (!tables.tabByExpiryIsComplete.has(this.database, [])) {
+      const all = (await this.#channelsIn(tables.tab)).flatMap(channel => this.channel(channel) ?? [])
+      const rows = all.map(({ channel, terms }) => tables.tabByExpiry.put([terms.expiry, channel], true))
+      await this.#write([...rows, tables.tabByExpiryIsComplete.put([], true)])
+    }
+    const found = await tables.tabByExpiry.list(this.database, { reverse: true, limit: newest })
+    return found.reverse().flatMap(({ key: [, channel] }) => {
+      const row = this.tab<Row>(channel)
+      return row ? { channel, row } : []
+    })
   }
 
   async hasTabs(): Promise<boolean> {
@@ -183,8 +212,9 @@ export class ChannelStore {
     return stored && { channel, ...stored }
   }
 
-  channels(): Promise<Digest[]> {
-    return this.#channelsIn(tables.channel)
+  /** Returns the channels whose digests begin with a text, or all. */
+  channels(begins = ''): Promise<Digest[]> {
+    return this.#channelsIn(tables.channel, begins)
   }
 
   /**
@@ -206,9 +236,10 @@ export class ChannelStore {
   }
 
   /** Returns the keys of a table without decoding its values. */
-  async #channelsIn<Value>(byChannel: Table<[Digest], Value>): Promise<Digest[]> {
+  async #channelsIn<Value>(byChannel: Table<[Digest], Value>, begins = ''): Promise<Digest[]> {
     const channels: Digest[] = []
-    for await (const [key] of this.database.iterate(byChannel.range())) channels.push(toHex(key.subarray(1)))
+    for await (const [key] of this.database.iterate(byChannel.range(beginningWith(begins))))
+      channels.push(toHex(key.subarray(1)))
     return channels
   }
 
@@ -240,7 +271,8 @@ export class ChannelStore {
   /** Deletes a channel that never opened. Its client may offer it again. */
   drop(channel: Digest): Promise<void> {
     const all = [tables.channel, tables.unsettled, tables.tab, tables.consent]
-    return this.#write(all.map(byChannel => byChannel.delete([channel])))
+    const byExpiry = tables.tabByExpiry.delete([this.channel(channel)?.terms.expiry ?? 0, channel])
+    return this.#write([...all.map(byChannel => byChannel.delete([channel])), byExpiry])
   }
 
   /** Returns the channel's last certified status. */

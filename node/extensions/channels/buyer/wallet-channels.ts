@@ -391,7 +391,7 @@ export class WalletChannels {
    */
   async named(given: string | undefined): Promise<Digest> {
     if (given !== undefined) {
-      const found = (await this.store.channels()).filter(channel => channel.startsWith(given))
+      const found = await this.store.channels(given)
       if (found.length === 1) return found[0]!
       throw new MupibError(
         'not_found',
@@ -421,9 +421,10 @@ export class WalletChannels {
     return { channel, vendor: place.name, state, suite, unit, paymentsMax, made, expiry, windowMs, status }
   }
 
-  /** Returns all channels except drafts that have expired. */
+  /** Returns all channels except tabs, and drafts that have expired. */
   async list(): Promise<ClientChannelShown[]> {
-    const all = await Promise.all((await this.store.channels()).map(channel => this.shown(channel)))
+    const channels = (await this.store.channels()).filter(channel => !this.store.tab(channel))
+    const all = await Promise.all(channels.map(channel => this.shown(channel)))
     return all.filter(({ status, expiry }) => status || expiry > Date.now())
   }
 

@@ -8,7 +8,7 @@ import type { Digest } from '../../../../proto/crypto/hash.ts'
 import { micro } from '../../../../proto/tabs/price.ts'
 import type { ChannelState } from '../../../../proto/verdict.ts'
 import { vendorPlace } from '../../channels/buyer/draft.ts'
-import type { ChannelStore } from '../../channels/store.ts'
+import type { AskedTabs, ChannelStore } from '../../channels/store.ts'
 import { least } from './rules.ts'
 import type { BuyerRow, BuyerTab } from './tab.ts'
 
@@ -30,9 +30,13 @@ export interface BuyerTabShown {
   readonly expiry: number
 }
 
-/** Returns the tabs in a channel store, oldest first. Those in use have newer sums than their rows. */
-export async function showTabs(store: ChannelStore, inUse: readonly BuyerTab[] = []): Promise<BuyerTabShown[]> {
-  const shown = (await store.tabs<BuyerRow>()).flatMap(({ channel, row }): BuyerTabShown[] => {
+/** Returns tabs of a channel store, oldest first. Those in use have newer sums than their rows. */
+export async function showTabs(
+  store: ChannelStore,
+  asked: AskedTabs,
+  inUse: readonly BuyerTab[] = [],
+): Promise<BuyerTabShown[]> {
+  const shown = (await store.tabs<BuyerRow>(asked)).flatMap(({ channel, row }): BuyerTabShown[] => {
     // A draft may be deleted while the list is made.
     const stored = store.channel(channel)
     if (!stored) return []

@@ -465,12 +465,13 @@ export class WalletTabs {
         cause,
       })
     }
-    return (await this.list()).filter(shown => tabs.some(tab => tab.channel === shown.channel))
+    const shown = await Promise.all(tabs.map(tab => this.list(tab.channel)))
+    return shown.flat().sort((a, b) => a.expiry - b.expiry)
   }
 
-  /** Returns all tabs that the wallet has ever opened, oldest first. */
-  list(): Promise<BuyerTabShown[]> {
-    return showTabs(this.#context.store, [...this.#tabs])
+  /** Returns all tabs that the wallet has ever opened, or those whose digests so begin, oldest first. */
+  list(begins = ''): Promise<BuyerTabShown[]> {
+    return showTabs(this.#context.store, { begins }, [...this.#tabs])
   }
 
   /** Stores the books and closes the store. The tabs stay open. The wallet's `ending` must have aborted. */

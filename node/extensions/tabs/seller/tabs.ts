@@ -9,7 +9,7 @@ import { CertificateChecks } from '../../../platform/http/identity.ts'
 import { stoppedError } from '../../../platform/runtime/mutex.ts'
 import type { VendorHome } from '../../../till/home.ts'
 import type { VendorChannels } from '../../channels/seller/channels.ts'
-import type { ChannelStore } from '../../channels/store.ts'
+import type { AskedTabs, ChannelStore } from '../../channels/store.ts'
 import type { SellerRow, SellerTab } from './tab.ts'
 
 /** A tab as shown to its vendor. */
@@ -29,12 +29,13 @@ export interface VendorTabShown {
   readonly expiry: number
 }
 
-/** Returns the tabs in a till's channel store. Those in use have newer sums than their rows. */
+/** Returns tabs of a till's channel store. Those in use have newer sums than their rows. */
 export async function showTabs(
   store: ChannelStore,
+  asked: AskedTabs,
   inUse?: (channel: Digest) => SellerTab | undefined,
 ): Promise<VendorTabShown[]> {
-  return (await store.tabs<SellerRow>()).flatMap(({ channel, row }) => {
+  return (await store.tabs<SellerRow>(asked)).flatMap(({ channel, row }) => {
     // A lapsed offer may be deleted while the list is made.
     const terms = store.channel(channel)?.terms
     if (!terms) return []
@@ -124,9 +125,9 @@ export class TillTabs {
   }
 
   /** Returns all tabs that the till has accepted. */
-  async list(): Promise<VendorTabShown[]> {
+  async list(asked: AskedTabs = {}): Promise<VendorTabShown[]> {
     const channels = this.#channels
-    return channels ? showTabs(channels.live.store, channel => channels.tabs.find(channel)) : []
+    return channels ? showTabs(channels.live.store, asked, channel => channels.tabs.find(channel)) : []
   }
 
   /** Closes the till's channels, including those that are no tabs. */
