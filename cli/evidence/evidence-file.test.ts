@@ -1,13 +1,14 @@
 import * as fs from 'node:fs'
 import * as os from 'node:os'
 import * as path from 'node:path'
-import { beforeEach, describe, expect, it, vi } from 'vitest'
+import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { CertificateChecks } from '../../node/platform/http/identity.ts'
 import { createServer } from '../../node/platform/http/server.ts'
 import type { TestNetwork } from '../../node/testing/client.ts'
 import { Scene } from '../../node/testing/parties/evidence.ts'
 import { writeHome } from '../../node/testing/parties/homes.ts'
 import { zeroDigest } from '../../proto/crypto/hash.ts'
+import { requireSodium } from '../../proto/crypto/sodium.ts'
 import { parseEvidence } from '../../proto/evidence/evidence-file.ts'
 import type { Accusation } from '../../proto/evidence/kinds.ts'
 import { createFinding, verifyEvidence } from '../../proto/evidence/verify.ts'
@@ -16,8 +17,6 @@ import { genesisContent } from '../../proto/testing/fixtures.ts'
 import { silentFor } from '../testing/in-process.ts'
 import { verifyFile } from '../verify/verify.ts'
 import { listEvidence, showEvidence } from './evidence.ts'
-
-vi.mock('../../proto/evidence/verify.ts', { spy: true })
 
 let scene: Scene
 
@@ -154,9 +153,12 @@ describe('evidence', () => {
           expect(() => verifyFile(file, genesisFile)).toThrow(expect.objectContaining({ code: 'bad_proof' }))
         else expect(verifyFile(file, genesisFile).result).toMatchObject({ holds: true, network: 'test-net', kind })
       }
-      vi.mocked(verifyEvidence).mockClear()
+      const verify = vi.spyOn(requireSodium(), 'crypto_sign_verify_detached')
+      onTestFinished(() => verify.mockRestore())
+      await showEvidence({ dir, http }, finding.id)
+      const checksForOnePiece = verify.mock.calls.splice(0).length
       await expect(showEvidence({ dir, http }, zeroDigest)).rejects.toMatchObject({ code: 'not_found' })
-      expect(verifyEvidence, 'pieces with other ids').not.toHaveBeenCalled()
+      expect(verify.mock.calls.length, 'pieces with other ids').toBeLessThan(checksForOnePiece)
       await expect(showEvidence({ dir, http }, finding.id.slice(0, 3))).rejects.toMatchObject({ code: 'usage' })
       // an empty list would say that nobody cheated
       await expect(listEvidence({ dir, http: 'http://127.0.0.1:1' })).rejects.toMatchObject({ code: 'unreachable' })

@@ -16,6 +16,8 @@ it('a wallet verifies runs, open entries and spending at its opening, and its hi
   await first.state.record({ ...entry, state: 'claim' })
   for (const amount of [987_654n, 1n])
     await first.state.store.write([spendingTable.put([firstMinuteOf('hour') + 5], amount)])
+  // Many reads would make LevelDB compact the outdated rows away.
+  const signature = first.state.store.signature(first.state.runsIn('free')[0])
   await first.close()
   // The next opening moves these rows from LevelDB's log into a table.
   await (await world.openWallet(dir)).close()
@@ -43,6 +45,16 @@ it('a wallet verifies runs, open entries and spending at its opening, and its hi
   const pledgedRun = Buffer.from(`0000000502${entry.digest}`, 'hex')
   for (const bytes of [pledgedRun, '"number":100,', '"987654"'])
     await expect(openDamaged(bytes)).rejects.toMatchObject(corrupt)
+
+  const spend = async () => {
+    const damaged = await openDamaged(signature)
+    try {
+      damaged.state.tokensIn('free')
+    } finally {
+      await damaged.close().catch(() => {})
+    }
+  }
+  await expect(spend()).rejects.toMatchObject(corrupt)
 
   const wallet = await openDamaged('"number":180,')
   expect(wallet.balance()).toMatchObject({ tokens: 95, open: 1 })

@@ -265,5 +265,9 @@ export function withStore<T>(work: (store: PageStore) => Promise<T>): Promise<T>
     .finally(endWait)
 }
 
-/** Reads the store as it is now, without waiting for other browser tabs. */
-export const peekAtStore = <T>(read: (store: PageStore) => Promise<T>): Promise<T> => onStore(read, true)
+/**
+ * Reads the store as it is now, without waiting for other browser tabs. If one of those deletes a row that the reader has
+ * yet to load, the store looks damaged, so the reader starts again.
+ */
+export const peekAtStore = <T>(read: (store: PageStore) => Promise<T>): Promise<T> =>
+  onStore(read, true).catch(error => (error.code === 'store_corrupt' ? onStore(read, true) : Promise.reject(error)))

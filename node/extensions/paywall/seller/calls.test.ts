@@ -140,11 +140,23 @@ describe('a paid call', () => {
     expect([await (await send()).text(), kiosk.runs]).toEqual(['run 1', 1])
   })
 
-  it('is not presented if an earlier release stored only its response, and its deadline has passed (PW3)', async () => {
+  /** A seller whose till cannot make its first sale, as when the auditor does not say in time whether it trusts the buyer. */
+  async function sellerThatFailsOnce() {
     const kiosk = await seller()
-    kiosk.dieAt(2, true)
-    const { store } = kiosk.served.till
-    store.putSale = (_sale, response) => store.database.write(response)
+    vi.spyOn(kiosk.served.till.parts.sales, 'create').mockRejectedValueOnce(new MupibError('timeout', 'no answer'))
+    return kiosk
+  }
+
+  it('keeps its response for the repeat if the till fails after the handler has run (PW3)', async () => {
+    const kiosk = await sellerThatFailsOnce()
+    const { send } = await shop.prepare(`${kiosk.url}/a`)
+    expect((await send()).status).toBe(503)
+    const repeat = await send()
+    expect([summaryOf(repeat), await repeat.text(), kiosk.runs]).toEqual(['200 paid', 'run 1', 1])
+  })
+
+  it('is not presented if only its response is stored, and its deadline has passed (PW3)', async () => {
+    const kiosk = await sellerThatFailsOnce()
     const { send } = await shop.prepare(`${kiosk.url}/a`)
     expect((await send()).status).toBe(503)
     await kiosk.start()

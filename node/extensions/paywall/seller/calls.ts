@@ -303,7 +303,7 @@ export class Calls {
     if (marker.failure) return { kind: 'not_charged', reason: marker.failure }
     if (marker.stage === 'paying') return this.#payThenRun(call, ask, marker, handler)
     const response = this.store.response(call.digest)
-    // A stream leaves a sale and no response, and an earlier release could leave a response and no sale. With neither,
+    // A stream leaves a sale and no response, and a till that failed leaves a response and no sale. With neither,
     // the handler was interrupted before it had succeeded.
     const hasSucceeded = response !== undefined || this.#till.sales.find(call.digest) !== undefined
     return hasSucceeded ? this.present(call, response) : { kind: 'not_charged', reason: 'interrupted' }
@@ -321,13 +321,16 @@ export class Calls {
     }
     // `Sales.check` has verified the tokens' signatures, and the digest covers them.
     const terms = { ...withoutCatalogue, checkTokens: false }
-    const reason = await this.#till.sales
-      .create(call.digest, call, terms, { unsealed: call.unsealed, rows })
-      .then(() => undefined, reasonOf)
-    if (reason !== undefined) return this.#giveUp(call, reason)
-    // The sale existed already, because the buyer gave the payment to the till itself while the handler ran.
-    if (unstored) await this.store.putResponse(call.digest, unstored)
-    return undefined
+    try {
+      await this.#till.sales.create(call.digest, call, terms, { unsealed: call.unsealed, rows })
+      return undefined
+    } catch (error) {
+      return await this.#giveUp(call, reasonOf(error))
+    } finally {
+      // The till has made no sale if it failed for the moment, or if the buyer gave it the payment while the handler ran.
+      // The buyer's repeat still needs the response.
+      if (unstored) await this.store.putResponse(call.digest, unstored)
+    }
   }
 
   /** Waits a while for the auditor's final answer. */
