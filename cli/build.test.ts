@@ -51,6 +51,8 @@ it('builds a program that loads no undici with node:http, and that keeps its com
   await run('build.js')
   expect(await run('mupib.js')).toBe('Payment Required false')
   expect(fs.globSync('.build/*/cli/compile-cache/*/*', { cwd: root })).not.toEqual([])
+  const [cache] = fs.globSync(path.join(root, '.build/*/cli/compile-cache'))
+  expect(fs.statSync(cache).mode & 0o777).toBe(0o700)
   fs.rmSync(path.join(root, '.build'), { recursive: true })
   write('main.ts', mainOf('first'))
 })

@@ -1,10 +1,10 @@
 #!/usr/bin/env node
 // The bin: runs the built program, or the sources where they changed since.
 import { writeSync } from 'node:fs'
-import { enableCompileCache, registerHooks } from 'node:module'
+// An old Node lacks some of these exports, and must get as far as its refusal.
+import * as modules from 'node:module'
 import * as net from 'node:net'
-import { fileURLToPath } from 'node:url'
-import { freshBuild } from './built.js'
+import { cacheCodeBeside, freshBuild } from './built.js'
 import { oldNodeError } from './supported.js'
 
 /** Ends the program before it loads any library, which may not load here. */
@@ -25,11 +25,10 @@ net.setDefaultAutoSelectFamilyAttemptTimeout(2_500)
 
 const built = freshBuild('cli/main.ts')
 if (built) {
-  // Node runs what it finds in this cache, so it lies beside the build: whoever can write there could change the program anyway.
-  enableCompileCache(fileURLToPath(new URL('compile-cache', built)))
+  cacheCodeBeside(built)
   // The chunks of a build import each other about a thousand times, and Node would ask the file system about each import.
   const folder = new URL('..', built).href
-  registerHooks({
+  modules.registerHooks({
     resolve: (name, context, next) =>
       /^\.[./]*\/chunk-\w{8}\.js$/.test(name) && context.parentURL.startsWith(folder)
         ? { url: new URL(name, context.parentURL).href, format: 'module', shortCircuit: true }

@@ -1,8 +1,7 @@
 // A worker process for simulated runs: receives trials, and answers with their results.
-import { enableCompileCache, flushCompileCache } from 'node:module'
-import { fileURLToPath } from 'node:url'
+import { flushCompileCache } from 'node:module'
 import { Worker } from 'node:worker_threads'
-import { freshBuild } from '../../cli/built.js'
+import { cacheCodeBeside, freshBuild } from '../../cli/built.js'
 import { MupibError } from '../../proto/errors.ts'
 import { printable } from '../../proto/formatting.ts'
 import { answerTo, type Failure, type WorkAnswer, type WorkOrder } from './trials.ts'
@@ -15,7 +14,7 @@ process.on('SIGINT', () => {})
 
 // A worker does not inherit the compile cache of cli/mupib.js, and it loads the large libraries that draw a report.
 const built = freshBuild('cli/main.ts')
-if (built) enableCompileCache(fileURLToPath(new URL('compile-cache', built)))
+if (built) cacheCodeBeside(built)
 
 export default async function answer(order: WorkOrder): Promise<WorkAnswer | Failure> {
   const progress = (line: string): void => void (order.showsProgress && process.stderr.write(`${printable(line)}\n`))
