@@ -11,7 +11,7 @@ import { until } from '../../node/testing/waiting.ts'
 const root = fileURLToPath(new URL('../..', import.meta.url))
 
 it('the code of the tutorial runs, and prints what the page says', { timeout: 400_000 }, async () => {
-  const page = fs.readFileSync(path.join(root, 'docs/getting-started/paid-api.md'), 'utf8')
+  const page = fs.readFileSync(path.join(root, 'docs/start/paid-api.md'), 'utf8')
   // The system hands out neither, so no other test can take them before the servers listen.
   const ports = [steadyPort, 32_000 + (process.pid % 700)]
   const blocks = [...page.replace(/\b300([01])\b/g, (_, at) => String(ports[at])).matchAll(/^```(\w+)\n(.*?)^```$/gms)]

@@ -37,12 +37,13 @@ const run = (script, inspect = _folder => {}) =>
 /** An example states each line that it prints in a comment that begins with an arrow. */
 const promisedBy = program => [...program.matchAll(/\/\/ → (.*\n)/g)].map(([, line]) => line).join('')
 
-test('a local network delivers with a dead validator', { timeout }, async () => {
-  expect(await run(wayIn('A local network').sh)).toContain('"state":"delivered"')
+test("a local network delivers with a dead validator, and the auditor's books agree", { timeout }, async () => {
+  const script = wayIn('A local network').sh + wayIn('The bank and the auditor').sh
+  expect(await run(script)).toContain('"state":"delivered"')
 })
 
 test('the tour leads to all four verdicts, and trust falls as its table says', { timeout }, async () => {
-  const [page] = read('docs/getting-started/local-network.md').split('## Break it')
+  const [page] = read('docs/start/local-network.md').split('## Break it')
   const typed = [...page.matchAll(/^npx (mupib (?!testnet console).*?)(?: +#.*)?$/gm)].map(([, command]) =>
     command.includes('testnet cheat') ? `${command} --no-json > said; eval "$(grep '^  mupib' said)"` : command,
   )
@@ -80,10 +81,11 @@ test('the experiment passes and writes its report', { timeout }, async () => {
   expect(JSON.parse(output)).toMatchObject({ outcome: 'pass' })
 })
 
-test('the paid API is the program that README shows', { timeout }, async () => {
+test('the paid API is the program that README quotes', { timeout }, async () => {
   const { sh, js } = wayIn('A paid API')
-  expect(js).toBe(read(sh.trim().split(' ').at(-1)))
-  expect(await run(sh)).toBe(promisedBy(js))
+  const program = read(sh.trim().split(' ').at(-1))
+  expect(program.split('\n')).toEqual(expect.arrayContaining(js.trim().split('\n')))
+  expect(await run(sh)).toBe(promisedBy(program))
 })
 
 const others = fs.readdirSync(path.join(root, 'docs/examples')).filter(name => !wayIn('A paid API').sh.includes(name))

@@ -350,7 +350,7 @@ describe('from npm pack', { timeout }, () => {
 })
 
 test("from a git URL, with the manual's command and npm 12, it builds itself and works", { timeout }, async () => {
-  const page = fs.readFileSync(path.join(root, 'docs/getting-started/paid-api.md'), 'utf8')
+  const page = fs.readFileSync(path.join(root, 'docs/start/paid-api.md'), 'utf8')
   const words = /`npm install ([^`]*git\+file:[^`]*)`/.exec(page)[1].replace('/PATH/TO/mupib', repository)
   await expectToWork(await install('from-git', words.split(' '), npm12))
 })
