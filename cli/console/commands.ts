@@ -41,6 +41,13 @@ export function addConsoleCommand(program: Command): void {
     .option('--node <url>', 'where a validator answers; may be repeated (default: those of --dir)', gather, [])
     .option('--genesis <file>', 'genesis file to verify by (default: that of --dir)')
     .option('--port <port>', 'port of the page (default: the system chooses)', wholeNumber(1, 65_535), 0)
+    .addHelpText(
+      'after',
+      "\nWith --node, put the validator's metrics.token into MUPIB_METRICS_TOKEN, or the page shows only its status.\n" +
+        "If --dir holds an auditor's key, the search also finds payments, users and vendors.\n" +
+        'To watch from another machine, give --port 4100, and run "ssh -L 4100:127.0.0.1:4100 SERVER" there.\n' +
+        'Load the page only while this command runs: another user of the machine could take its port.',
+    )
     .examples(
       'mupib console',
       'mupib console --node http://127.0.0.1:4080 --genesis genesis.json',

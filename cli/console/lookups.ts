@@ -1,6 +1,9 @@
 // Looks things up for the page: at validators, and at the auditors whose keys lie in the directory. What validators certify, the page verifies itself.
 //
 // Limit: The console's page of a vendor gives up once the auditor has some 300,000 settlements.
+//
+// Limit: The page cannot verify a validator's own status, how a record has spread, when a bank paid for a token, the
+// figures on its first page or the list of blocks. A token's page lacks the payments that were declined at once.
 import { join } from 'node:path'
 import type { FastifyInstance } from 'fastify'
 import { identityOf, type PartyHome } from '../../node/party/party-home.ts'

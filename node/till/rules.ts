@@ -5,7 +5,8 @@
 //    vendor may refuse items that are not. Every token has a value that its bank may issue, and none appears twice.
 // VS3 It is not dated ahead, its deadline is no further away than genesis allows, and none of its tokens is past its
 //    payBy.
-// VS4 The holder signed it. The bank signed each token, unless the vendor leaves that check to the ledger.
+// VS4 The holder signed it. The bank signed each token, unless the vendor leaves that check to the ledger. One
+//    signature for several tokens would be cheaper, but whoever saw one token could then construct its holder's others.
 // VS5 A sale is presented, may then wait, and ends delivered or refused, as the auditor decides. A receipt says
 //    which.
 // VS6 A vendor signs one presentation of a payment, dated like the payment, and repeats it. A different one would be

@@ -1,4 +1,5 @@
-// Buttons that break the network and mend it, for the validators that are chosen in the ring.
+// Buttons that break the network and mend it, for the validators that are chosen in the ring. Buttons and
+// commands can end each other's faults. A click adds to earlier delays, whereas `testnet delay` replaces them.
 import { useState } from 'preact/hooks'
 import type { Now } from '../../../cli/console/api.ts'
 import { api, type Refusal } from '../../../cli/console/page/client.ts'

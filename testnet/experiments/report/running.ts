@@ -1,5 +1,5 @@
 // Turns a network that a user runs by hand into a run for checkers and reports. It reads the validators' logs, and
-// their HTTP API if they still answer.
+// their HTTP API if they still answer. Blocks without records appear only if a validator still runs.
 
 import * as path from 'node:path'
 import * as z from 'zod'
