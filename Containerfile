@@ -1,4 +1,5 @@
 # Build it in a folder that has only this file and the mupib-VERSION.tgz of `npm pack`. See docs/operating/containers.md.
+# `--build-arg BASE=…` names another image with glibc, Node 26.14 or later, and npm.
 ARG BASE=node:26-slim
 FROM ${BASE}
 COPY mupib-*.tgz /opt/mupib.tgz

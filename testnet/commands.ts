@@ -97,7 +97,10 @@ function addUpAndDown(testnet: Command): void {
     .option('--denominations', 'have the bank issue tokens of 1, 2, 4, … so that any price takes few tokens')
     .option('--currency <code>', 'currency of the bank, such as EUR, or EUR:4 with other decimals', parseCurrency)
     .option('--iban <iban>', "the bank's account at a real bank, so that strangers can join; implies EUR", parseIban)
-    .option('--postgres <url>', 'keep the stores of bank and auditors in this PostgreSQL database')
+    .option(
+      '--postgres <url>',
+      'keep the stores of bank and auditors in this PostgreSQL database; give its password in PGPASSWORD',
+    )
     .option('--base-port <port>', 'use the ports from this one on (default: free ones)', wholeNumber(1, 65_535))
     .option(
       '--regions <list>',

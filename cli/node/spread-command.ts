@@ -85,7 +85,8 @@ A record may be named by:
   bank-12     a publication; 12 alone is that of the bank in --dir
   alice 3     a user and a token block, as "auditor blocks" lists them; alice alone is her last one
   5d1e…       a record's digest, 64 hex characters
-Each row is the word of one validator, by its own clock.`
+Each row is the word of one validator, by its own clock. It remembers its last 20,000 records until it restarts.
+With --http, give the validators' secret in MUPIB_METRICS_TOKEN.`
 
 /** Adds `spread` to `node`. */
 export function addSpreadCommand(node: Command): void {

@@ -1,4 +1,4 @@
-// Types the commands of docs/operating/production.md. It substitutes only:
+// Types the commands of docs/operating/deploy.md. It substitutes only:
 // - hosts: each is a folder with its own /etc, /var and so on, and has its own address on loopback (`localize`);
 // - what needs root or a registry: users, `npm ci` and systemd (`standIns`, testing/systemd.ts);
 // - what the page asks its reader for: TLS certificates, PostgreSQL, a server to sell, a statement, variables and answers.
@@ -35,7 +35,7 @@ mupib() {
 
 /** Returns the commands of the page, in parts that each run on some hosts. */
 function partsOfPage() {
-  const page = fs.readFileSync(path.join(checkout, 'docs/operating/production.md'), 'utf8')
+  const page = fs.readFileSync(path.join(checkout, 'docs/operating/deploy.md'), 'utf8')
   return [...page.matchAll(/^ *```sh\n(.*?)^ *```$/gms)].flatMap(([, block]) =>
     block.split(/^(?=# on )/m).map(script => {
       const [, named] = /^# on (.*)/.exec(script)

@@ -7,7 +7,7 @@ import { expect, it } from 'vitest'
 const read = file => fs.readFileSync(file, 'utf8')
 const withoutCode = markdown => markdown.replace(/^ *```.*?^ *```/gms, '')
 const headingsOf = page => [...withoutCode(read(page)).matchAll(/^#+ (.+)$/gm)].map(([, heading]) => heading)
-/** An index such as docs/operators.md names each runbook in a link, which is checked in its turn. */
+/** An index such as docs/operating/troubleshooting.md names each runbook in a link, which is checked in its turn. */
 const titlesOf = page => [...headingsOf(page), ...(read(page).match(/(?<=\[)[^\]]+(?=\]\()/g) ?? [])]
 
 const anchorOf = heading =>
@@ -52,16 +52,16 @@ it('has every page and heading that a link, an alert, a hint or a comment names'
 })
 
 // The paths are put together, so that the test above does not find them in this file.
-const [disks, gone] = ['operating/disks.md', 'gone.md'].map(page => `docs/${page}`)
+const [page, gone] = ['operating/troubleshooting.md', 'gone.md'].map(name => `docs/${name}`)
 
 it.each([
-  ['a.yml', `runbook_url: ${disks}#a-disk-fills-up`, []],
-  ['a.yml', `runbook_url: ${disks}#gone`, [`${disks}#gone`]],
+  ['a.yml', `runbook_url: ${page}#a-disk-fills-up`, []],
+  ['a.yml', `runbook_url: ${page}#gone`, [`${page}#gone`]],
   ['a.json', `{"url": "${gone}"}`, [gone]],
-  ['a.ts', `hint: 'see "Gone" and "A disk fills up" in ${disks}'`, [`"Gone" in ${disks}`]],
-  ['a.ts', `hint: 'free some space: ${disks}, "Gone"'`, [`"Gone" in ${disks}`]],
-  ['a.ts', `// See "Gone for\n// good" in ${disks}.`, [`"Gone for good" in ${disks}`]],
-  [disks, '[a](#a-disk-fills-up), [b](#gone), [c](../gone.md)', [`${disks}#gone`, gone]],
+  ['a.ts', `hint: 'see "Gone" and "A disk fills up" in ${page}'`, [`"Gone" in ${page}`]],
+  ['a.ts', `hint: 'free some space: ${page}, "Gone"'`, [`"Gone" in ${page}`]],
+  ['a.ts', `// See "Gone for\n// good" in ${page}.`, [`"Gone for good" in ${page}`]],
+  [page, '[a](#a-disk-fills-up), [b](#gone), [c](../gone.md)', [`${page}#gone`, gone]],
 ])('finds the dead ends in %s with %j', (file, text, deadEnds) => {
   expect(deadEndsIn(file, text)).toEqual(deadEnds)
 })

@@ -63,7 +63,7 @@ it("the till's unit differs from a generated one only in what it starts", () => 
 })
 
 it('the production page says of each act of the authority whether it needs the validators', async () => {
-  const rows = fs.readFileSync('docs/operating/production.md', 'utf8').match(/^\| `authority .*/gm) ?? []
+  const rows = fs.readFileSync('docs/operating/deploy.md', 'utf8').match(/^\| `authority .*/gm) ?? []
   const authority = (await createProgram('authority')).commands.find(command => command.name() === 'authority')
   // The hosts above have issued a certificate while no validator ran.
   for (const act of authority.commands.map(command => command.name()))

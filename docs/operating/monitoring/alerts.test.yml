@@ -15,6 +15,7 @@ tests:
           - exp_labels: { severity: critical, job: mupib, instance: bad }
             exp_annotations:
               summary: bad does not answer.
+              description: If it has left permanently, remove it from targets.json.
               runbook_url: docs/operating/monitoring.md#a-process-is-down
 
   - interval: 1m
@@ -28,6 +29,7 @@ tests:
           - exp_labels: { severity: warning, job: mupib, instance: bad, status: 5xx }
             exp_annotations:
               summary: bad has failed requests.
+              description: Find the route with sum by (route, status) (mupib_http_request_seconds_count{status=~"5.."}).
               runbook_url: docs/operating/monitoring.md#a-service-fails-requests
 
   - interval: 1m
@@ -194,6 +196,7 @@ tests:
           - exp_labels: { severity: warning, job: mupib, instance: bad }
             exp_annotations:
               summary: bad will soon lack the room that pruning needs.
+              description: Silence this alert for a validator that never prunes.
               runbook_url: docs/operating/disks.md#a-disk-fills-up
 
   - interval: 1m

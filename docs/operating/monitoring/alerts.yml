@@ -8,6 +8,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} does not answer."
+          description: If it has left permanently, remove it from targets.json.
           runbook_url: docs/operating/monitoring.md#a-process-is-down
 
       - alert: MupibServerErrors
@@ -15,6 +16,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} has failed requests."
+          description: Find the route with sum by (route, status) (mupib_http_request_seconds_count{status=~"5.."}).
           runbook_url: docs/operating/monitoring.md#a-service-fails-requests
 
       - alert: MupibCertificateExpires
@@ -101,6 +103,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} will soon lack the room that pruning needs."
+          description: Silence this alert for a validator that never prunes.
           runbook_url: docs/operating/disks.md#a-disk-fills-up
 
   - name: mupib-validators

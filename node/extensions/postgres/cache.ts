@@ -1,5 +1,6 @@
 // The local copy of a store that lives in PostgreSQL. Parties read from it, because their rules need reads without a
-// wait. It knows its position, and may be deleted at any time.
+// wait. It knows its position, and may be deleted at any time. A process that runs meanwhile fails at a later write,
+// unless it is restarted. A recovery keeps a cache that the database has diverged from as `store.aside`.
 import { copyFileSync, linkSync, readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { bytesEqual } from '../../../proto/bytes.ts'

@@ -5,6 +5,9 @@
 //
 // A standby fetches later batches four times a second, about 4 MiB at most with each query. After a timeout, the load
 // begins again with smaller pages. It takes over once the head has stood still for 5 % longer than the lease.
+//
+// Limit: An owner whose virtual machine is frozen together with its clocks may answer for up to `leaseMs` after it wakes,
+// although the standby has taken over.
 import { randomUUID } from 'node:crypto'
 import { hostname } from 'node:os'
 import { setTimeout as pause } from 'node:timers/promises'

@@ -2,7 +2,18 @@
 import { chmodSync, mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { writeAtomic } from '../../../node/platform/runtime/files.ts'
-import { type Container, folders, image, keyName, memoryMiB, probe, stopSeconds, toYaml, user } from './layout.ts'
+import {
+  type Container,
+  folders,
+  image,
+  keyName,
+  memoryMiB,
+  operatorNotes,
+  probe,
+  stopSeconds,
+  toYaml,
+  user,
+} from './layout.ts'
 
 /** The folder with the containers' configs. */
 export const configsFolder = 'containers'
@@ -55,6 +66,12 @@ export function writeCompose(dir: string, containers: readonly Container[]): voi
 #   chown 0:${user} ${keys}
 #   chmod 0440 ${keys}
 #   docker compose up --detach --wait
+# Root must own the keys, because mupib otherwise refuses a key that a group can read. MUPIB_IMAGE names another image.
+# Banks and auditors publish their ports on the host's loopback, for your proxy.
+${operatorNotes}# Put metrics.token into ${configsFolder}/NAME/, with the owner and mode of a key.
+#
+# The authority's renew, revoke, admit and end must reach the validators, so run them in the containers' network:
+#   docker compose run --rm --no-deps --user 0 --cap-add DAC_OVERRIDE --volume ./authority:/authority --volume ./${configsFolder}/bank:/out bank authority renew bank --out /out/certificate.pem --peers peers.json --dir /authority
 `
   const document = {
     services: Object.fromEntries(containers.map(each => [each.name, serviceOf(each, containers)])),

@@ -2,7 +2,18 @@
 // Security Standard "restricted".
 import { join } from 'node:path'
 import { writeAtomic } from '../../../node/platform/runtime/files.ts'
-import { type Container, folders, image, keyName, memoryMiB, probe, stopSeconds, toYaml, user } from './layout.ts'
+import {
+  type Container,
+  folders,
+  image,
+  keyName,
+  memoryMiB,
+  operatorNotes,
+  probe,
+  stopSeconds,
+  toYaml,
+  user,
+} from './layout.ts'
 
 function podOf(container: Container): object {
   const { name, command, port } = container
@@ -91,6 +102,13 @@ export function writeKubernetes(dir: string, containers: readonly Container[]): 
     ...containers.map(each => `#   kubectl create secret generic ${keyName(each)} --from-file=${each.name}/key.json`),
     '#   kubectl apply --filename kubernetes.yaml',
     '# Never raise "replicas": two processes with one key sign against each other.',
+    `${operatorNotes}# Keep metrics.token out of the ConfigMap. Run "kubectl create secret generic metrics-token --from-file=metrics.token",`,
+    `# and replace the source of the pod's volume "config" with:`,
+    '#   projected: { sources: [{ configMap: { name: bank } }, { secret: { name: metrics-token } }] }',
+    '#',
+    '# The Services are reachable only inside the cluster. For the renew, revoke, admit and end of the authority, run',
+    '# "kubectl port-forward" for each validator, and name a file with those addresses as --peers. Put a renewed',
+    '# certificate into the ConfigMap.',
   ]
   writeAtomic(
     join(dir, 'kubernetes.yaml'),

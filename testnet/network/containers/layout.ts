@@ -45,6 +45,22 @@ export const probe = ({ httpPort }: Container, route: '/alive' | '/health'): str
   `http.get({ host: '127.0.0.1', port: ${httpPort}, path: '${route}' }, r => process.exit([200, 429].includes(r.statusCode) ? 0 : 1))`,
 ]
 
+/** What both generated files tell the operator who edits them. */
+export const operatorNotes = `#
+# Containers find each other by their parties' names; --address and --till do not change these configs. A running service
+# notices a new certificate.pem, peers.json or services.json, but a new config.json needs a restart.
+#
+# To add a till, copy the bank's entries, and change the name, the host's port, and the command to "vendor serve --dir .".
+# Get its key and certificate with "mupib vendor join" or "mupib authority issue". Its config folder needs genesis.json,
+# services.json, certificate.pem, and this config.json:
+#   { "genesis": "genesis.json", "services": "services.json", "certificate": "certificate.pem",
+#     "key": "${containerPaths.key}", "store": "${containerPaths.store}", "bank": "bank",
+#     "http": { "host": "::", "port": 4081, "behindProxy": true }, "prices": { "tea": "7" } }
+# A wallet's config has "auditor" in place of "http" and "prices". Start a container for each of its commands.
+#
+# A validator serves metrics only on its container's loopback: run Prometheus' agent there, or set "http.host" to "::".
+`
+
 /** Kubernetes reads YAML 1.1, in which a party called `no` or `on` needs quotes. */
 export const toYaml = (document: object): string =>
   stringify(document, { version: '1.1', aliasDuplicateObjects: false, lineWidth: 0 })

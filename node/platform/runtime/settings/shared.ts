@@ -10,7 +10,7 @@ export const partySettings = {
   certificate: required(path, "path of the party's certificate"),
   store: required(
     path,
-    "path of the store's folder; [other state](../operating/disks.md#where-a-party-writes) goes beside it",
+    "path of the store's folder; other state goes beside it, so name a folder inside a volume, and the party's own folder may be read-only",
   ),
   services: byDefault(path, usualServicesFile, "path of the services' [addresses](#addresses)"),
 }
