@@ -117,6 +117,19 @@ function reconciledText(
   return [rows, ...faults, ...ended, flight].join('\n')
 }
 
+const booksNotes = `
+Entries in the journal:
+  sale          debits assets:tokens the price; credits assets:banks the vendor's pay, and income:fees:NAME the fee
+  verdict       debits assets:banks and expenses:invalid-tokens; credits assets:tokens the prices in a token block
+  theft         debits expenses:thefts what was paid under a stolen key; credits assets:banks
+  removed_bank  debits expenses:removed-banks the tokens that such a bank has not paid; credits assets:banks
+If a recovery, a wind-up or a ruling changes an entry, the current period gets a KIND_reversal and a new entry.
+
+Profit is the fees less these expenses. Covered losses are the full price of invalid tokens, and gross loss is the part
+of it that vendors were paid. assets:banks is what the business has brought in. The account at the bank differs by the
+open orders, and by what you have paid in or taken out, which "mupib bank statement auditor" lists.
+--reconcile writes a temporary file that grows with the payments, so point TMPDIR at a disk if /tmp is in memory.`
+
 /** Adds `auditor books`. */
 export function addBooks(auditor: Command): void {
   withJournal(auditor.command('books'))
@@ -125,6 +138,7 @@ export function addBooks(auditor: Command): void {
       '--reconcile',
       'hold the books to the verdicts, to the banks, and to the vendors that are here; exit 1 if they differ',
     )
+    .addHelpText('after', booksNotes)
     .examples(
       'mupib auditor books',
       'mupib auditor books --reconcile',

@@ -186,6 +186,7 @@ export function addPardon(auditor: Command): void {
     .command('pardon <user>')
     .description("let a blocked or charged user start anew at this auditor; the ledger's count of charges stays")
     .requiredOption('--reason <text>', 'why, for your records; the same reason pardons a user only once')
+    .addHelpText('after', '\nRepeat a pardon that a restore has lost, or whose signing key was revoked.')
     .examples('mupib auditor pardon alice --reason "case 17: restored an old backup"')
     .does(async (output, user: string, { reason }: { reason: string }) => {
       const done = await withAuditor(output, operations => operations.pardon({ user, reason }))

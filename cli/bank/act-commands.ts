@@ -97,6 +97,7 @@ export function addActCommands(bank: Command): void {
       "all accounts with their balances, or those with a name, a key, a payment reference, or a payer's or payee's name or IBAN",
     )
     .option(...offline)
+    .addHelpText('after', '\nAnybody can pay into any account, so a match does not prove who owns it.')
     .examples('mupib bank accounts', 'mupib bank accounts Erika Muster', 'mupib bank accounts DE02120300000000202051')
     .does(async (output, words: string[], options: Partial<ActOptions>) => {
       const find = words.length > 0 ? words.join(' ') : undefined

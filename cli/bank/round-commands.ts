@@ -50,6 +50,11 @@ const decisionsText = ({ vendors, held, replacements }: Pick<Batch, 'vendors' | 
     { head: 'key', cell: row => row.key },
   ])
 
+const applicationsNotes = `
+A certificate of an earlier authority is renewed too, but none whose key was revoked or replaced, or whose account is
+closed. An unpaid applicant is dropped after two weeks, or once 50,000 newer ones have come, and can apply again.
+If "authority certify" or "bank admit" skips a row, the others are done. A wrong signature suggests a stolen key.`
+
 /** Adds the commands to `bank`. */
 export function addRoundCommands(bank: Command): void {
   bank
@@ -63,6 +68,7 @@ export function addRoundCommands(bank: Command): void {
       'include this user although it is held or has not paid; repeat it for more',
       references,
     )
+    .addHelpText('after', applicationsNotes)
     .examples('mupib bank applications --out applications.json')
     .does(async (output, { out, approve = [] }: { readonly out: string; readonly approve?: readonly string[] }) => {
       const batch = await withBank(output, operations => operations.listBatch({ approved: approve }))

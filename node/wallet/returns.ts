@@ -1,5 +1,8 @@
 // Returns tokens to the bank. A return is signed and stored, and stays open until the bank replies with the ledger's
 // verdict (U5).
+//
+// Limit: A return uploads all its tokens within one time limit, so it can time out on a slow line. `user recover` then sends
+// one part at a time. If even that fails, the user has to return fewer than 2,048 tokens at once.
 
 import { MupibError } from '../../proto/errors.ts'
 import { counted } from '../../proto/formatting.ts'

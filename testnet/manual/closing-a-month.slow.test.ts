@@ -1,4 +1,4 @@
-// Types the commands of docs/operating/closing-a-month.md after a run with every kind of business, and lets hledger judge.
+// Closes the books as docs/operating/bank.md says, after a run with every kind of business, and lets hledger judge.
 import { execFile, spawnSync } from 'node:child_process'
 import * as fs from 'node:fs'
 import * as os from 'node:os'
@@ -7,16 +7,17 @@ import { promisify } from 'node:util'
 import { parse } from 'csv-parse/sync'
 import { expect, it, onTestFinished } from 'vitest'
 import { bankIban, camtOf, senderIban } from '../../cli/bank/wires/testing/statements.ts'
-import { root } from '../../cli/built.js'
 import { run } from '../../cli/testing/in-process.ts'
 import { eventually } from '../../node/testing/waiting.ts'
 import { killActor, restartActor } from '../network/control.ts'
 import { editConfig } from '../network/folders.ts'
 import { upNetwork } from '../network/network.ts'
 import { programFile } from '../shared/run-program.ts'
+import { commandsUnder } from './testing/sections.ts'
 
-const page = fs.readFileSync(path.join(root, 'docs/operating/closing-a-month.md'), 'utf8')
-const commands = [...page.matchAll(/^ *((?:mupib|hledger) .*)$/gm)].map(([, command]) => command)
+const commands = ['Close the books', 'Answer a customer'].flatMap(heading =>
+  commandsUnder('docs/operating/bank.md', heading),
+)
 const hasHledger = spawnSync('hledger', ['--version']).status === 0
 const hostile = '=1+1; date:2000-01-01 | "Müller"  %41'
 

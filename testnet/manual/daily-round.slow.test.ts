@@ -1,4 +1,4 @@
-// Types the commands of docs/operating/daily-round.md on a local network, and kills the bank and the commands in between.
+// Types the daily round of docs/operating/bank.md on a local network, and kills the bank and the commands in between.
 import { execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import * as fs from 'node:fs'
@@ -7,7 +7,6 @@ import * as path from 'node:path'
 import { promisify } from 'node:util'
 import { expect, it, onTestFinished } from 'vitest'
 import { bankIban, camtOf, closingOf, senderIban } from '../../cli/bank/wires/testing/statements.ts'
-import { root } from '../../cli/built.js'
 import { openVendorHome, openVendorService } from '../../node/extensions/till.ts'
 import { askingAt } from '../../node/party/renewal.ts'
 import { until } from '../../node/testing/waiting.ts'
@@ -20,6 +19,7 @@ import { editConfig } from '../network/folders.ts'
 import { upNetwork } from '../network/network.ts'
 import { PostgresServer, postgresPrograms } from '../postgres/server.ts'
 import { programFile } from '../shared/run-program.ts'
+import { commandsUnder } from './testing/sections.ts'
 
 /** Kills its process in the middle of the certificates. A kill from outside could come after the last one. */
 const dying = `
@@ -33,13 +33,7 @@ const dying = `
   }
   syncBuiltinESMExports()`
 
-const page = fs.readFileSync(path.join(root, 'docs/operating/daily-round.md'), 'utf8')
-
-/** Returns the commands under a heading. */
-function commandsOf(heading) {
-  const section = page.split(/^## /m).find(text => text.startsWith(heading))
-  return [...section.matchAll(/^ *(mupib .*)$/gm)].map(([, command]) => command)
-}
+const commandsOf = heading => commandsUnder('docs/operating/bank.md', heading)
 
 /** So many others apply too, so that a kill hits the middle of a batch. */
 const crowd = 100

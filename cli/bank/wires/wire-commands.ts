@@ -16,7 +16,7 @@ const deciding = (command: Command): Command =>
     .requiredOption('--decisions <file>', 'the file of all your decisions, which a restore needs; always the same one')
     .option(...offline)
 
-const correct = ['--correct', 'the wire is booked already: undo that first'] as const
+const correct = ['--correct', 'the entry is booked already: undo that first'] as const
 
 /** Adds the commands about the real account to `bank`. */
 export function addWireCommands(bank: Command): void {
@@ -24,21 +24,39 @@ export function addWireCommands(bank: Command): void {
   addMoneyOut(bank)
 }
 
+const unmatchedNotes = `
+Why an entry waits:
+  applicant          it is for an applicant, whose account is not open yet
+  unknown_reference  the bank does not know its payment reference
+  no_reference       it has no payment reference, or several
+  sum                it is several transfers without usable details
+  returned           it may undo an incoming transfer, or is a send-back that failed
+  maybe_payout       it is a debit without ids that may be a payout
+  payout_differs     it names a payout, but has another amount or IBAN, or may be a fee
+  maybe_repeat       it may be an entry that is booked already
+  late               it is of days that were missing, or is backdated
+  unknown_payout     it names a payout that the store lacks
+  sending_back       it goes back with the next batch`
+
 function addMoneyIn(bank: Command): void {
   bank
     .command('import <files...>')
     .description(
-      'book statements of the real account (camt.052, 053 and 054, also in a ZIP), each entry once; after a restore, also batches and decisions',
+      'book statements of the settlement account (camt.052, 053 and 054, also in a ZIP), each entry once; after a restore, also batches and decisions',
     )
     .option('--dry-run', 'only print the entries and their sums, of any account and without a bank')
-    .option('--ignore-numbers', 'accept a statement although its sequence number skips some')
+    .option('--ignore-numbers', 'accept skipped sequence numbers, although missing entries may add up to zero')
     .option('--accept-gap', 'go on although a statement is missing, and record the gap; needs --decisions')
     .option('--decisions <file>', 'the file of all your decisions, for --accept-gap')
     .option(
       '--skip-missing',
-      'in a restore, go on past statements, accounts and subjects of decisions that are gone for good',
+      'in a restore, go on past statements, accounts and subjects of decisions that are permanently lost',
     )
     .option(...offline)
+    .addHelpText(
+      'after',
+      '\nName all pages of a statement in one command. A file may have 256 MiB and 250,000 entries.',
+    )
     .examples(
       'mupib bank import monday.xml',
       'mupib bank import monday.xml --dry-run',
@@ -52,10 +70,11 @@ function addMoneyIn(bank: Command): void {
   bank
     .command('unmatched')
     .description(
-      'the credits and debits of the real account that wait for an account or for your decision; exit 1 if one needs your decision',
+      'the statement entries that wait for an account or for your decision; exit 1 if one needs your decision',
     )
     .option('--all', 'also those that are booked, with how and why; exit 0')
     .option(...offline)
+    .addHelpText('after', unmatchedNotes)
     .examples('mupib bank unmatched', 'mupib bank unmatched --all')
     .does(async (output, options: UnmatchedOptions) => (await import('./unmatched.ts')).listUnmatched(output, options))
   deciding(
@@ -78,6 +97,7 @@ function addMoneyIn(bank: Command): void {
       'mupib bank assign 5d1e0c4b7a92f3e8-7 --own --decisions kept/decisions.json',
       'mupib bank assign 5d1e0c4b7a92f3e8-9 --against monday --decisions kept/decisions.json',
       'mupib bank assign 5d1e0c4b7a92f3e8-4 bob --correct --decisions kept/decisions.json',
+      'mupib bank assign GAP --own --correct --decisions kept/decisions.json  # undoes --against',
     )
     .does(async (output, id: string, user: string | undefined, options: AssignOptions) =>
       (await decisionsModule()).assign(output, id, user, options),
@@ -88,6 +108,10 @@ function addMoneyIn(bank: Command): void {
       .description('have the next batch pay a waiting credit back to its sender')
       .option(...correct),
   )
+    .addHelpText(
+      'after',
+      '\nIf the real bank rejects it for lack of an address, cancel the payout, mark the entry --own, and pay it by hand.',
+    )
     .examples('mupib bank send-back 5d1e0c4b7a92f3e8-4 --decisions kept/decisions.json')
     .does(async (output, id: string, options: DecisionOptions) =>
       (await decisionsModule()).decideOn(output, 'send_back', id, options),
@@ -122,7 +146,10 @@ function addMoneyOut(bank: Command): void {
     .requiredOption('--batch <name>', 'names the batch; a repeat writes the same file and debits nothing')
     .requiredOption('--out <file>', 'where to write it; keep it', outputFile)
     .option('--previous <file>', "the file of the batch before; every batch but the bank's first needs it")
-    .option('--date <day>', 'when the real bank is to pay, as YYYY-MM-DD (default: the next weekday)')
+    .option(
+      '--date <day>',
+      'when the real bank is to pay, as YYYY-MM-DD (default: the next weekday; after 20:00 UTC, a batch counts as made tomorrow)',
+    )
     .option(...offlineToPay)
     .examples('mupib bank payout --batch tuesday --out kept/tuesday.xml --previous kept/monday.xml')
     .does(async (output, options: PayoutOptions) => (await payoutModule()).payOut(output, options))

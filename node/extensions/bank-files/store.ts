@@ -19,7 +19,7 @@ import {
   type Wire,
 } from './wire.ts'
 
-/** Why a wire waits. docs/reference/bank-files.md explains each. */
+/** Why a wire waits. `mupib help bank unmatched` explains each. */
 export type WaitReason =
   | 'no_reference'
   | 'unknown_reference'

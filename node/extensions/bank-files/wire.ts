@@ -192,7 +192,7 @@ export function realAccountOf(
     })
   if (currency?.code.length !== 3)
     throw new MupibError('bad_config', `${home.name} names no currency of ISO 4217`, {
-      hint: 'see "Amounts in a currency" in docs/operating/money.md',
+      hint: 'see "Before the first round" in docs/operating/bank.md',
     })
   return { ...account, currency }
 }

@@ -8,6 +8,10 @@
 // command with `--offline`. Those entries count in the period of their date.
 //
 // Limit: Each report on a period, and each page of its statements, reads the list of all later backdated entries.
+//
+// Limit: A recovery restores the first date only of what a bank's notes have. Transfers, redemptions, sales and verdicts get
+// the time of their signature or block. Withdrawals, returns, channels, expiries, sales without a transfer, and imports that
+// 0.5.0 has noted get the day of the recovery.
 import { uptime } from 'node:os'
 import { MupibError } from '../../../proto/errors.ts'
 import { clockSkewMsMax } from '../../platform/http/signed-http.ts'

@@ -1,6 +1,9 @@
 // Looks up the real bank's own references of entries, by which the bank recognises an entry that comes again on another day.
 // BW18 A new line waits if a wire of another day has its bank reference, however old that wire is. Once the real bank has used
 //    one reference for two different credits, or for two different debits, the bank ignores its references for good.
+//
+// Limit: If the real bank splits a day into several statements and uses its references again, one statement can pass for a
+// copy of another. An export of the whole month brings the missing credits.
 import type { WireContext } from '../context.ts'
 import type { Referenced, WireStore } from '../store.ts'
 import { bankReferenceOf, sumOf } from '../wire.ts'
