@@ -1,5 +1,6 @@
 // Limits what a user can make a service store for nothing. Refused payments are kept, because the answer to each must
 // stay the same, and even a blocked user can sign new ones all day.
+// The count is kept in memory, so a restart of the service gives every user a new allowance.
 
 import { MupibError } from '../../proto/errors.ts'
 import type { LooseToken } from '../../proto/token.ts'
