@@ -1,6 +1,8 @@
 // A `fetch` that pays. It sends a request, pays if the answer is 402, and sends the request again with the payment.
 // This file decides whether a request gets a new payment or that of an earlier call (U11). payment-sender.ts sends the
 // payment, and paid-answer.ts says what the server's answer means.
+//
+// Each call asks for its price, because a payment at a stale price would tie up its tokens until its deadline.
 import type { Digest } from '../../../../proto/crypto/hash.ts'
 import { MupibError } from '../../../../proto/errors.ts'
 import { type Demand, headerNames, networkId, readDemand } from '../../../../proto/x402/headers.ts'
