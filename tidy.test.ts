@@ -146,8 +146,9 @@ describe('the tree', () => {
   })
 })
 
-describe('the layers in docs/architecture.md', () => {
-  const table = fs.readFileSync('docs/architecture.md', 'utf8').match(/^\| layer .*\n.*\n((?:\|.*\n)+)/m)![1]!
+describe('the layers in docs/internals/architecture.md', () => {
+  const page = fs.readFileSync('docs/internals/architecture.md', 'utf8')
+  const table = page.match(/^\| layer .*\n.*\n((?:\|.*\n)+)/m)![1]!
   // A chain is a single entry, or entries that are joined by arrows. Its lowest entry has step 0.
   const entries = table
     .split('\n')

@@ -87,7 +87,8 @@ export const limits = {
   proposalTokens: 16_384,
   /**
    * Signatures inside the records of one ledger block that may need checking. A token block needs at most 4,096 (one
-   * for each token, one for each payment), so the worst one always fits, with half as much of others.
+   * for each token, one for each payment), so the worst one always fits, with half as much of others. Validators
+   * cannot just refuse clients that send bad tokens, because honest auditors forward those to convict a user.
    */
   proposalChecks: 6_144,
   /** Records of one client that may wait in a validator's mempool. */

@@ -1,5 +1,9 @@
 // Collects a token's history: from the validators its publication, where it was consumed, and the verdict; from the
 // bank in the same directory, when it was paid for.
+//
+// Limit: The ledger proves that a token was used, never that it is unused. With `--http`, this command believes that
+// one validator. A token's dates, the details of its use, and the owner of a certificate newer than genesis are always
+// one validator's word; `token proof` verifies the verdict.
 import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { identityOf, runningService } from '../../node/party/party-home.ts'

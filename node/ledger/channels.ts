@@ -22,7 +22,9 @@
 //    came too early come again as a new record.
 //
 // Limit: A dispute window begins at the time of the block with the close, but the vendor hears of the close only when
-// that block is final. An attacker who lets blocks be notarized but not finalized thus uses the window up.
+// that block is final. An attacker who lets blocks be notarized but not finalized thus uses the window up. So does
+// one that votes only for its own empty blocks while the quorum depends on it (`--set network.byzantine.v4.withholds=records`
+// in the experiment `channel-hidden-outage`). No rule can tell this from an idle network, which seldom finalizes.
 //
 // Limit: Outages shorter than two idle intervals (20 s by default) do not extend dispute windows. A block dated in the
 // middle of an outage splits it in two, and so takes another 20 s from the window. A Byzantine leader can cause that,

@@ -19,6 +19,20 @@
 // - An auditor that has lost its store (docs/design/recovery.md) may decline, for that reason, a payment that it had
 //   approved. That is no offence.
 // - `verify` checks signatures with the same code as tills and auditors.
+//
+// Limit: A key's owner is blamed for what a thief or a restored store has signed, and a thief can backdate a message
+// even after the revocation. Only a party's own times order its messages.
+//
+// Limit: If two keys in one auditor's name contradict each other, `verify` names both, and reports the older
+// certificate as guilty. Either key may have been stolen or never admitted, so look both up on the ledger first.
+//
+// Limit: If the authority certifies a vendor's key under a second name, anybody can present that vendor's honest sales
+// as `stolen_payload` under that name. The vendor refutes this with the certificate that its presentation names.
+//
+// Limit: `double_spending` holds even if the auditor had declined the first payment and still put it into a block. The
+// user can answer with `broken_authorization`, unless the wallet's clock dated the payment after the decline, but γ is
+// not corrected. Nothing proves that a token was returned and then spent, because the bank shows the signed return to
+// nobody.
 import type { Certificate } from '../certificates.ts'
 import { type Epochs, epochsOf } from '../charter/epochs.ts'
 import type { Digest } from '../crypto/hash.ts'

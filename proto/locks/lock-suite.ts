@@ -1,5 +1,5 @@
 // Lockable signatures (Thyagarajan and Malavolta, 2021), chained as in the micropayment paper: the lock of payment i
-// reveals the signature of payment i - 1 to whoever has that of payment i. docs/design/locks.md compares the suites.
+// reveals the signature of payment i - 1 to whoever has that of payment i. Each suite's file has its equations.
 //
 // What is proved. An accepted lock opens (`schnorr`, `bls`). The check is an equation whose only solution is the opened
 // value. So if every lock was checked, one valid `σ_n` proves all earlier signatures. `schnorr` multiplies every
@@ -28,6 +28,13 @@
 //
 // Locks open in both directions. Whoever gets `s_i` can also compute every later signature from the following locks. So
 // a client releases only once, at the last index (CC6).
+//
+// The micropayment paper is Wang et al., "A blockchain-based continuous micropayment scheme using lockable signature"
+// (2023). Three points do not work as printed. With `ℓk_n := σ_n`, nothing locks `σ_{n-1}`, so our payment n has a real
+// lock, and `σ_n` is released separately. `f_i = H(f_{i-1})` runs forward, so one value would reveal all later ones.
+// And the output of H must be as long as a signature.
+//
+// A till stores the payments and `σ_n`. No command opens the receipts; `openChain` in suites.ts does.
 
 /**
  * What a signature is about: a digest bound to its channel and index, and the part of the signature that is shown at

@@ -1,5 +1,5 @@
 // A user's trust (eqs 3 to 5) and the block size that follows from it (eq. 7), in exact integers, so that all
-// machines agree. W0 is fixed in the formulas (docs/design/auditor.md#trust-is-computed-exactly). With r = (1 + W0)^(1/W0) and γ the
+// machines agree. W0 is fixed in the formulas. With r = (1 + W0)^(1/W0) and γ the
 // tokens charged so far, (W0 + 2)·T(γ) is
 //   neutral      W0 + 1 − γ           optimistic   W0 + 2 − r^γ           pessimistic   r^(W0 − γ)
 // and T is 0 if γ > W0. A block with β charged tokens changes γ to γ' = γ + β, and W

@@ -2,6 +2,9 @@
 // every token block of the user, whichever auditor's, with the ledger's proof of γ before and after; the auditor's
 // first block shows its terms, and its signed pardons show where W starts anew. Format 2 adds the charters, once for all blocks.
 //
+// The auditor leaves out pardons under revoked keys. A file covers one key; `mupib auditor trust USER` lists the user's
+// others.
+//
 // Limit: An auditor can add 100,000 harmless blocks to a user's history, after which `verify` refuses that user's trust
 // file as too long.
 //

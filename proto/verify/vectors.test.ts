@@ -1,4 +1,4 @@
-// The test vectors that ship with docs/reference/proofs.md. `npx vitest run proto/verify -u` writes them anew.
+// The test vectors that ship with docs/specification/proofs.md. `npx vitest run proto/verify -u` writes them anew.
 import * as fs from 'node:fs'
 import { expect, it } from 'vitest'
 import { toJson } from '../formatting.ts'
@@ -42,7 +42,8 @@ it.for(shipped.invalid)('refuses by check $check: $name', async vector => {
 })
 
 it('has an invalid vector for each check on the page, and for no other', () => {
-  const [, section] = fs.readFileSync('docs/reference/proofs.md', 'utf8').split(/^## (?:The checks|What a valid).*$/m)
+  const page = fs.readFileSync('docs/specification/proofs.md', 'utf8')
+  const [, section] = page.split(/^## (?:The checks|What a valid).*$/m)
   const onPage = [...section.matchAll(/^(\d+)\. /gm)].map(([, number]) => Number(number))
   expect([...new Set(shipped.invalid.map(({ check }) => check))]).toEqual(onPage)
 })

@@ -1,5 +1,11 @@
 // The auditor's money at risk: paid for deliveries, but not verified or redeemed yet. For users it is limited in
 // proportion to their trust. A separate limit for each bank covers a bank that does not pay for its tokens.
+//
+// Tokens that a bank signed but never published count against its limit permanently. The ledger blames no user for
+// them, so the bank could otherwise cost the auditor the whole limit with every block.
+//
+// Limit: The queues of idle users can hold half of a bank's limit until their tokens' pay-by date. Payments that do not
+// fit into the rest are declined meanwhile. An auditor also believes a bank that says it has paid.
 
 import type { TokenVerdict } from '../../../proto/verdict.ts'
 import { haveOtherCurrencies, type Knowledge } from '../../party/currency.ts'

@@ -36,6 +36,9 @@
 // Why publications: validators keep, prove and number them already, so notes need no rule of their own on the ledger.
 // A mark in the backup would miss snapshots of disks, `pg_dump`, and replicas that lag.
 //
+// Cost: Notes take numbers of publications and some of the bank's daily budget; a refund's note counts against its
+// vendor's share. A note also publishes whatever `bank issue` has left unpublished.
+//
 // Limit: A copy that lacks only an undecided publication starts without a recovery. If a Byzantine validator releases that
 // publication before the bank's first new one is decided, the bank stops. If it has booked something meanwhile, the operator
 // restores the copy again, and repeats that unconfirmed booking.

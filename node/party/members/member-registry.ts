@@ -9,8 +9,7 @@
 // Why: A renewal keeps the key, so a thief could otherwise go on with another certificate. Nobody can tell when a thief
 // signed something. So a statement under a revoked key counts only if the member itself presents it, using a valid key.
 //
-// Cost: Vendors cannot rely on what an auditor signed with a key that is now revoked
-// (docs/design/recovery.md#after-a-theft-or-a-removal).
+// Cost: Vendors cannot rely on what an auditor signed with a key that is now revoked.
 
 import { Reader, Writer } from '../../../proto/bytes.ts'
 import { decodeHeader } from '../../../proto/chain.ts'

@@ -2,6 +2,9 @@
 //
 // A peer that sends byte by byte is cut off. Once 256 handshakes are unfinished, a new connection replaces the oldest
 // one from an address that has more of them, or is refused.
+//
+// Limit: Handshakes are open to strangers, and a flood of them keeps a validator busy. A stranger can also keep out new
+// connections from its own address, and from everywhere if it has 256 addresses. Only a firewall prevents this.
 import type { Socket } from 'node:net'
 import type { MultiaddrConnection } from '@libp2p/interface'
 import { networkLimits } from './limits.ts'

@@ -1,5 +1,8 @@
 // How many connections a process can afford. Whoever could use up its file descriptors could end it: a store that gets
 // none cannot write.
+//
+// Limit: If a service may open fewer than 4,096 files, a stranger with one address for every 16 files can take all its
+// connections. A stranger who hangs up after each request never waits for its share of the time.
 import { readFileSync } from 'node:fs'
 
 /** Returns how many files this process may have open; Infinity if the system does not say so as Linux does (proc(5)). */

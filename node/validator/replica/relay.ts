@@ -9,6 +9,9 @@
 // nullifications and seals on to its neighbours (4d, 6, 11b). A node that is behind gets certificates from its neighbours
 // (5c, 8e, 11d), and with each new link or subscription the newest votes of the validators that it does not hear.
 //
+// Gossipsub would not do: it sends each vote several times even in a full mesh, and has neither order nor
+// back-pressure.
+//
 // Limit: A path counts only if its links work in both directions, and its nodes have reached the present epoch. So a hub
 // with a wiped store stalls the ledger until it has caught up with the last seal.
 //

@@ -6,6 +6,11 @@
 // 4. If the store may be old, auditor and bank are asked for a payment or return that it lacks (old-copy.ts).
 // 5. Auditor and bank are asked about every unchecked token (restored.ts).
 // 6. If the store may be old and neither step 1 nor 4 has failed, tokens too old to pay with go back to the bank.
+//
+// Limit: Until a revocation reaches it, a wallet believes a thief who answers in a bank's or an auditor's place. `user
+// recover` does not undo a thief's receipt, nor a thief's approval if the vendor stays silent or the auditor is
+// removed. Nor does it replace unpublished tokens that an earlier release accepted. In these cases, have the auditor
+// `flush`, move the wallet's `store` away, and run `user recover` and `user return --unchecked`.
 
 import type { MupibError } from '../../../proto/errors.ts'
 import { toMupibError } from '../../platform/runtime/errors.ts'

@@ -1,6 +1,6 @@
 // Runs every dishonest client and vendor of channels as real processes, with one validator and a bank. Each plays
 // against its own honest counterpart, and both read their balances from the bank with their own keys. The expected
-// results are the table in docs/design/channels.md.
+// results are the table in docs/internals/decisions.md#who-cheats-in-a-channel.
 import * as fs from 'node:fs'
 import * as os from 'node:os'
 import * as path from 'node:path'

@@ -4,6 +4,12 @@
 // The refusal of an opening may come from a thief, so `channel show` goes on asking about such a channel until it
 // expires. The wallet asks for revocations before it pays, and every ten seconds while it does. After an interruption,
 // `--rate` makes up for only one second, and for the units that may be paid ahead.
+//
+// Limit: A wallet's backup holds no secrets of channels. If the wallet is lost, the escrow comes back after the expiry,
+// less the vendor's claim.
+//
+// Limit: A wallet goes on paying for pieces that are short or wrong, and pieces that were paid but not saved are gone
+// after the close. On a slow link, resent pieces can cut the stream, and `channel close` must then be repeated.
 
 import { bytesOfHex, toHex } from '../../../../proto/bytes.ts'
 import type { Certificate } from '../../../../proto/certificates.ts'

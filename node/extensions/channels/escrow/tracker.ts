@@ -1,6 +1,10 @@
 // Tracks channels for a bank or an auditor, its owner. It follows the ledger, submits openings and claims for clients
 // and vendors, and gives them news of their channels. The owner decides what each change means for its money. Rules BE2
 // to BE4 are in rules.ts.
+//
+// Limit: A bank cannot see by how much an outage has extended a deadline, and asks less and less often. So it may
+// settle an abandoned channel up to an hour late. If the bank is removed, an auditor can settle the channel, which
+// moves no money but proves what the bank owes.
 
 import { toHex } from '../../../../proto/bytes.ts'
 import { decodeHeader } from '../../../../proto/chain.ts'

@@ -1,5 +1,8 @@
 // What a vendor delivers for a unit in a channel: a piece of a file or, if it sells none, a receipt that names the
 // unit.
+//
+// A till that starts with another `chunkBytes`, or with a file of another size or modification time, ends its channels.
+// So replace the file only while the till is stopped.
 import type { Stats } from 'node:fs'
 import { type FileHandle, open } from 'node:fs/promises'
 import { resolve } from 'node:path'

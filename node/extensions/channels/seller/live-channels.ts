@@ -4,6 +4,13 @@
 // Only the key in a channel's terms can sign its claim. So the till stores a signed spare claim with each write of a
 // channel's earnings, and submits that if it starts with a new key.
 //
+// The bank pays such a claim to the old key's account, and `mupib bank open CERTIFICATE` moves the money to the new
+// one. If a channel of the old key has earned nothing, its deposit waits for the window.
+//
+// Otherwise a running till has a channel settled at once. With payments, the till claims. Without any, it signs a joint
+// close at 0, which the client has signed before the opening. If the client has closed above what the till holds, as
+// after a crash during a payment, the till closes jointly once `channel close` has brought it the client's signature.
+//
 // Limit: Whoever has a copy of a till's store can settle its running channels at what they had earned by then.
 
 import { setMaxListeners } from 'node:events'
