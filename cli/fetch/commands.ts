@@ -6,6 +6,12 @@ import type { DataPart, FetchFlags } from './fetching.ts'
 import { withLimitOptions } from './limit-options.ts'
 import type { ProxyFlags } from './proxy.ts'
 
+const proxyRules = `
+Whoever has the base URL spends your money at that server. If the wallet does not pay, the program gets 402 with
+{ "error": { "code", "message" } }. A failure that may be charged has "x-should-retry: false", so that the SDKs of
+OpenAI and Anthropic do not repeat it. The proxy keeps the wallet open, so the user's other commands wait or fail.
+Ctrl-C closes its tabs.`
+
 const append = (value: string, before: readonly string[] = []): string[] => [...before, value]
 
 /** Returns an option that adds a part to the body. All such options fill one list, so that the parts keep their order. */
@@ -58,6 +64,7 @@ export function addProxyCommand(user: Command): void {
     .requiredOption('--max-price <amount>', 'the most that one call or stream may cost')
     .option('--secret-file <file>', "keeps the base URL's secret for the next start; is made if it is missing")
   withLimitOptions(proxy)
+    .addHelpText('after', proxyRules)
     .examples(
       'mupib user proxy https://api.example.com --port 8403 --max-price 50 --budget 500/day --tab 500 --user alice',
     )

@@ -25,7 +25,7 @@ export const secretBytes = 16
 /** The longest PAYMENT-SIGNATURE that a buyer should send. Node's servers take 16 KiB for all headers together. */
 export const headerBytesMax = 15_000
 
-/** Many proxies, such as nginx by default, take no header line above 8 kB. */
+/** Many proxies, such as nginx by default, take no header line above 8 kB. That is about 48 tokens. */
 export const shortHeaderBytes = 7_900
 
 /** What a token adds to a header at least: its index and its signature, in base64 twice. */

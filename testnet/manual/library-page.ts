@@ -63,11 +63,19 @@ function sectionOf([name, { comment, body = '' }]: [string, Declaration]): strin
   ]
 }
 
+const introduction = `[Buying](../building/buying.md) and [selling](../building/selling.md) show how they work together. A member with \`?\` is optional.
+Amounts in results are in minor units. Errors are of the class \`MupibError\`, with a stable \`code\`, a \`message\`, often a \`hint\`, and details in \`fields\`.
+
+- The package is an ES module with type declarations, which CommonJS can \`require\` too.
+- **TypeScript** needs \`@types/node\` in your project, because mupib's declarations use Node's types.
+- **A bundler must leave mupib external,** because mupib loads native modules and its own files at run time. With esbuild, give
+  \`--external:mupib\`. In Next.js, put \`serverExternalPackages: ['mupib']\` into \`next.config.js\`.`
+
 export function libraryPage(): string {
   const isValue = ([name]: [string, Declaration]): number => Number(/^[a-z]/.test(name))
   return page('the doc comments of the exports', [
     '# Functions and types of the library',
-    '[The library](library.md) explains how they work together. A member with `?` is optional.',
+    introduction,
     ...packageEntries().flatMap(([name, file]) => [
       `## ${name}`,
       ...[...declarationsOf(file)].sort((a, b) => isValue(b) - isValue(a)).flatMap(sectionOf),

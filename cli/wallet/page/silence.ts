@@ -1,4 +1,6 @@
 // Notes who does not answer the page, so that it can name them while it waits, and after a failure.
+// Joining needs the bank. Paying needs the auditor and the site, and for a top-up or a large sum also the ledger; a top-up
+// needs the bank too. Reading a paid page needs only the site.
 
 /** `site` is a site's paywall, and `server` what stands behind it. `tab` is whoever has the wallet's store open. */
 export type Party = 'bank' | 'ledger' | 'auditor' | 'site' | 'server' | 'tab'

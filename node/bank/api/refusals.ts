@@ -9,6 +9,11 @@
 // Limit: A bank that was restored from an older store has lost its notes of refusals, so a replay of a refused request
 // can succeed within five minutes. For a deposit or a debit, that also needs an operator's clock that was ahead of the
 // bank's. A replayed withdrawal succeeds too if the recovered bank cannot read the publication of the original.
+// `mupib user recover` fetches the tokens of such a withdrawal, and `mupib channel show` finds such a channel.
+//
+// Limit: Setting a clock back makes new requests look like replays. A busy caller is then served slowly until its clock
+// has caught up, and one that was refused before waits up to 15 minutes. After you set a bank's clock back, restart the
+// bank, or it may refuse deposits and debits for ten minutes.
 
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import { toHex } from '../../../proto/bytes.ts'

@@ -1,5 +1,10 @@
 // What the parties of a channel ask each other over HTTP. Payments do not travel this way, but over a stream (messages.ts).
 // Terms, claims and evidence are sent as hex of their canonical encodings.
+//
+// To open a channel, a client reads `GET /offer` at the till, posts the terms to `/channels` at the till and then at the
+// bank, and posts the ledger's answer to the till's `opening`. That reply has the `multiaddrs` of the stream.
+// The client sends `consent` for index 0 before the bank opens the channel, and for its own index after it has closed
+// alone. Otherwise its deposit may wait for the whole window. A party that watches verifies each `answer` against genesis.
 import { limits } from '../../../proto/limits.ts'
 import { channelStates, settledBy } from '../../../proto/verdict.ts'
 import { partyRoles } from '../../party/requests/bank.ts'

@@ -19,7 +19,7 @@ import { periodMinutes } from './spending.ts'
 const cores = new WeakMap<Wallet, FullWallet>()
 
 /**
- * Opens a wallet. Only one program can have it open. Throws `bad_config`, `store_locked`.
+ * Opens a wallet. Only one program can have it open, and commands wait for that program. Throws `bad_config`, `store_locked`.
  * @param dir the wallet's folder, or a network's if `user` names the wallet in it
  * @example
  * const wallet = await openWallet('.mupib/users/alice')
@@ -140,8 +140,8 @@ export function readFetchLimits(core: FullWallet, options: FetchOptions | undefi
 
 /**
  * Returns the scheme with which an unmodified x402 client pays from this wallet, within `SpendingLimits`. Such a client
- * decides itself where it sends a payment, and a paywall honours its header `Idempotency-Key`. The tokens of a failed call come back as with
- * `wallet.fetch`.
+ * decides itself where it sends a payment, and does not insist on TLS. A paywall honours its header `Idempotency-Key`.
+ * The tokens of a failed call come back as with `wallet.fetch`.
  *
  * mupib speaks x402 version 2, and does not depend on its packages. `wallet.fetch` pays their servers, and `paywall`
  * takes payments from their clients.

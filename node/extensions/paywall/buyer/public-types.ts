@@ -19,7 +19,8 @@ export interface SpendingLimits {
   /**
    * The most that all paid calls of this wallet may cost in any period of that length, across restarts. A call beyond
    * it fails with `over_budget`. A call counts for up to a minute longer than the period, and a month has 31 days. A
-   * tab's credit counts from when the wallet gives it until a close returns it.
+   * tab's prepaid balance counts from when the wallet gives it until a close returns it, so a seller may use yesterday's
+   * balance for today's calls.
    */
   readonly budget?: { readonly amount: AmountInput; readonly per: 'minute' | 'hour' | 'day' | 'week' | 'month' }
   /**
@@ -45,7 +46,11 @@ export interface FetchOptions extends SpendingLimits {
 }
 
 /**
- * What a wallet may put into tabs. It opens, renews and closes them by itself.
+ * What a wallet may put into tabs. It opens, renews and closes them by itself. A call opens the next tab when twenty
+ * minutes or a quarter of the deposit are left.
+ *
+ * A stream that reaches a limit delivers what is paid for. Its body then fails with `price_too_high` at `maxPrice`, with
+ * `over_budget`, or with `insufficient_funds` if it has used up its tab.
  *
  * A body with a fixed price that is cut midway is charged, and fails as with any `fetch`: with a `TypeError`, which has
  * no code.
@@ -53,13 +58,24 @@ export interface FetchOptions extends SpendingLimits {
  * const pay = wallet.fetch({ maxPrice: 50, tab: { deposit: '5EUR' } })
  */
 export interface TabOptions {
-  /** What the bank holds from the user's account for one tab. The unspent part comes back when the tab closes. */
+  /**
+   * What the bank holds from the user's account for one tab. The unspent part comes back when the tab closes. The close
+   * rounds the charges up to a multiple of a step. That step is a 4,096th of the deposit, at most `maxPrice`, and at least
+   * one minor unit.
+   */
   readonly deposit: AmountInput
-  /** Credit that the seller gets beyond what open calls need, and the window of a stream. Default: one minor unit. */
+  /**
+   * The prepaid balance that the seller gets beyond what open calls need, and the window of a stream. A stream may always
+   * be one event or 64 KiB ahead. Default: one minor unit.
+   */
   readonly ahead?: AmountInput | undefined
-  /** The most that all tabs of the wallet may hold together. Default: four deposits. */
+  /**
+   * The most that all tabs of the wallet may hold together. A tab that is unsettled an hour after its expiry stops counting,
+   * and a vendor with two such tabs gets no further one (`too_many`). So a vendor can lock this sum and one more deposit.
+   * Default: four deposits.
+   */
   readonly total?: AmountInput | undefined
-  /** Names of vendors who get a tab although they have claimed too much of one, or closed several early. */
+  /** Names of vendors who get a tab although they have claimed too much of one, or closed three in a row early. */
   readonly forgive?: string | readonly string[] | undefined
 }
 
@@ -87,6 +103,8 @@ export interface PaidRequestInit extends RequestInit {
    * Calls with the same key are paid once. They must have the same method, URL, body and headers, apart from those for
    * retries and tracing. A repeat gets the same response while the server keeps it, and else fails with `response_gone`;
    * a stream or a long response is never kept. Without this option, an `Idempotency-Key` header serves as the key.
+   * After a call that has failed free of charge, the headers may change, as for new credentials. With this option, tokens
+   * pay in place of a tab wherever the seller takes them.
    */
   readonly idempotencyKey?: string | undefined
 }

@@ -73,7 +73,7 @@ describe.skipIf(!hasNginx)('behind nginx', () => {
       else request.resume().on('end', () => response.setHeader('set-cookie', cookie).end(`${scheme}://${host}`))
     })
     inner = await proxyFor(app, { trustProxy: true })
-    const page = readFileSync(new URL('../../../../docs/reference/paywall.md', import.meta.url), 'utf8')
+    const page = readFileSync(new URL('../../../../docs/building/selling.md', import.meta.url), 'utf8')
     block = /^```nginx\n(.*?)^```$/ms.exec(page)[1].replace('http://127.0.0.1:8402', inner)
     url = await nginx(block)
   })

@@ -65,7 +65,8 @@ export interface Refund {
 }
 
 /**
- * A delivered sale or a refund, as `till.events` yields it.
+ * A delivered sale or a refund, as `till.events` yields it. A sale that is `owed` was never delivered, so only its refund
+ * has an event. `mupib vendor events` prints `amount` as text.
  * @example
  * for await (const { type, item, amount } of till.events()) console.log(type, item, amount)
  */
@@ -147,7 +148,8 @@ export interface Till extends EventEmitter<TillEvents> {
 
 /**
  * Minor units, such as `2`, or an amount with its unit, such as `'19.99EUR'`. A price of 0 is free. A tab can pay
- * down to a millionth of a minor unit, such as `'0.0001EUR'` or `'250micro'`.
+ * down to a millionth of a minor unit, such as `'0.0001EUR'` or `'250micro'`. A payment holds at most 96 tokens: the
+ * paywall does not start with a fixed price that needs more, and answers 500 if a computed price does.
  * @example
  * const prices: Price[] = [2, 1999n, '19.99EUR']
  */
@@ -173,6 +175,7 @@ export interface PricedRoute<Request> {
   /**
    * Lets people pay in a browser, at the paywall's `wallet`. For so many seconds, one payment opens the page to GET and
    * HEAD, and the handler runs each time. On a route such as `/articles/:id/*`, a page is all that has one id.
+   * A pass lasts at most `responses.keepSeconds` of the vendor's settings, a day by default. A full refund ends it.
    */
   readonly passSeconds?: number
   /** Replaces the paywall's own. */
@@ -182,6 +185,7 @@ export interface PricedRoute<Request> {
 /**
  * A route whose cost is known only afterwards, so that only a tab can pay for it. `upTo` is the most that its handler
  * can `charge`. `perEvent` is the price of each server-sent event, or else of each line. `perMiB` counts the body's bytes.
+ * An event without data and an empty line are free. A counted body with a `Content-Encoding` is replaced by status 500.
  * @example
  * paywall(till, { 'POST /chat': { upTo: '0.05EUR' }, 'GET /feed': { perEvent: '0.00001EUR' } })
  */
@@ -217,18 +221,25 @@ export interface PaywallOptions {
   readonly responseBytesMax?: number | undefined
   /** Believes `X-Forwarded-Host` and `X-Forwarded-Proto`. Set it only if a proxy in front sets both. */
   readonly trustProxy?: boolean | undefined
-  /** Origins whose pages may call priced routes, such as `https://app.example.com`, or `*` for all. */
+  /**
+   * Origins whose pages may call priced routes, such as `https://app.example.com`, or `*` for all. The paywall answers
+   * their preflights for free, and allows no cookies. On free routes, CORS is left to your server. Passes need no `cors`.
+   */
   readonly cors?: string | readonly string[] | undefined
   /** The address of a wallet's page (`mupib user page`). The 402 page of a route with `passSeconds` links to it. */
   readonly wallet?: string | undefined
-  /** Also offers tabs for prices that tokens can pay. */
+  /** Also offers tabs for prices that tokens can pay, except on routes with passes. */
   readonly tabs?: boolean | undefined
-  /** Answers 404 to every request that has no route. A price of 0 then opens a path. */
+  /**
+   * Answers 404 to every request that has no route, and 403 to such a WebSocket. A price of 0 then opens a path. To keep
+   * a WebSocket open even before the paywall has learnt its mount path, give its whole path the price 0.
+   */
   readonly refuseUnpriced?: boolean | undefined
 }
 
 /**
- * What the handler of a paid call finds in `request.payment`.
+ * What the handler of a paid call finds in `request.payment`. TypeScript knows that field only in Express. With Node's
+ * `http`, write `(request as IncomingMessage & { payment?: CallInfo }).payment`.
  * @example
  * app.get('/articles/:id', (request, response) => response.send(`paid by ${request.payment?.user}`))
  */
@@ -242,6 +253,7 @@ export interface CallInfo {
   /**
    * Adds `count` times a price to the cost of a call on a route with `upTo`, up to that maximum. The product is rounded to
    * micros. Call it before the response ends, or within `timeoutSeconds` after `signal` has aborted.
+   * A closing tab waits only five seconds. The till warns of a route that charges nothing; `charge(0)` marks a call as free.
    * Throws `usage` on any other route.
    */
   charge(price: Price, count?: number | bigint): void
@@ -251,6 +263,7 @@ export interface CallInfo {
 
 /**
  * Middleware for Node's `http` and Express, and an `onRequest` hook for Fastify. Never passes an error to `next`.
+ * In Express, a body parser may come first. The paywall then checks that the payment is for the parsed `request.body`.
  * @example
  * const wall = paywall(till, { 'GET /articles/*': 2 }, { refuseUnpriced: true })
  * createServer((request, response) => wall(request, response, () => response.end('the article'))).listen(8080)

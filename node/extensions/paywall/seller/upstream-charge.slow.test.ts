@@ -117,7 +117,7 @@ it('asks an upstream not to compress a stream that it counts', { timeout }, asyn
   await costs(250 * 10_000)
 })
 
-const manual = readFileSync(new URL('../../../../docs/reference/paywall.md', import.meta.url), 'utf8')
+const manual = readFileSync(new URL('../../../../docs/building/selling.md', import.meta.url), 'utf8')
 const blocks = {
   "the manual's settings": /^```nginx\n(.*?)^```$/ms.exec(manual)[1],
   'its defaults': 'location / { proxy_pass http://127.0.0.1:8402; }',

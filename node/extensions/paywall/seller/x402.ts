@@ -46,7 +46,8 @@ function readCall(
 }
 
 /**
- * Returns a facilitator that checks and presents payments with this till.
+ * Returns a facilitator that checks and presents payments with this till. Always pass it, because without one an
+ * `x402ResourceServer` calls a public address.
  * @example
  * const server = new x402ResourceServer(facilitator(till)).register(till.network, serverScheme(till))
  */
@@ -210,9 +211,22 @@ interface RequestContext {
 }
 
 /**
- * Returns the scheme `exact` for this till's network, to register with an `x402ResourceServer`.
+ * Returns the scheme `exact` for this till's network, to register with an `x402ResourceServer` of `@x402/express` or
+ * `@x402/hono`. `maxTimeoutSeconds` is the handler's time, and `extra: { paymentFlow: 'upfront' }` settles first. The
+ * guarantees of `paywall` hold, but their middleware can do less:
+ *
+ * - Methods without a route are free, HEAD included. If your handler ignores the method, leave it out of the route.
+ * - It charges every redirect, buffers streams to their end, and leaves headers for CDNs in place.
+ * - It binds a payment only to a parsed body. In Express, a parser must come first. In Hono, the body must be JSON.
+ * - If a handler lowers the amount with `setSettlementOverrides`, the buyer gets 402 with `amount_overridden` and pays
+ *   nothing, unless the call has settled first. For such prices, use `upTo` with `paywall`.
+ * - It can repeat only one JSON document or HTML in UTF-8, with status 200 and without the handler's other headers. For
+ *   other content, and on a route that settles first, a repeat gets 402 with `response_gone`. It also refuses a repeat
+ *   once the route's price or the vendor's certificate has changed.
  * @example
  * const server = new x402ResourceServer(facilitator(till)).register(till.network, serverScheme(till))
+ * const accepts = { scheme: 'exact', network: till.network, payTo: till.name, price: 2 }
+ * app.use(express.json(), paymentMiddleware({ 'POST /ask': { accepts } }, server))
  */
 export function serverScheme(till: Till): ServerScheme {
   const seller = sellerOf(till)

@@ -1,5 +1,5 @@
 // What a call on a tab costs, for each way in which it can end and each kind of price. The test reads its table from
-// docs/reference/tabs.md, and runs every cell in the library and through the proxy.
+// docs/building/tabs.md, and runs every cell in the library and through the proxy.
 import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest'
@@ -13,7 +13,7 @@ beforeAll(async () => {
 })
 afterAll(() => world.close())
 
-const manual = readFileSync(new URL('../../../../docs/reference/tabs.md', import.meta.url), 'utf8')
+const manual = readFileSync(new URL('../../../../docs/building/tabs.md', import.meta.url), 'utf8')
 const [[, ...columns], , ...rows] = /^\| the call ends .*?\n\n/ms
   .exec(manual)[0]
   .trim()
