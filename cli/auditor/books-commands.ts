@@ -130,6 +130,18 @@ of it that vendors were paid. assets:banks is what the business has brought in. 
 open orders, and by what you have paid in or taken out, which "mupib bank statement auditor" lists.
 --reconcile writes a temporary file that grows with the payments, so point TMPDIR at a disk if /tmp is in memory.`
 
+const afterTheft = `
+After a theft of the auditor's key, --reconcile may go on showing these:
+  differences in the thief's blocks  The books count a payment as often as the thief repeated it, but it is paid once.
+  redemption_differs                 The thief submitted a declined payment. The bank repays its user once the user has
+                                     an account, and the auditor's account has the money.
+  a user has lost tokens             The auditor has kept the valid tokens of a payment that it gave up. Repay the user
+                                     by other means, once the block is redeemed, the tills have resent their sales, and
+                                     the payment is not frozen. Keep a note, because the line stays.
+  lost under revoked keys            The auditor's own bank paid this on the thief's orders. Other banks are not counted.
+  a vendor with "nothing there"      The thief's transfer for that payment came first. Pay the vendor by other means.
+  delivered, not decided             The thief ordered a transfer for a payment that the auditor does not know.`
+
 /** Adds `auditor books`. */
 export function addBooks(auditor: Command): void {
   withJournal(auditor.command('books'))
@@ -139,6 +151,7 @@ export function addBooks(auditor: Command): void {
       'hold the books to the verdicts, to the banks, and to the vendors that are here; exit 1 if they differ',
     )
     .addHelpText('after', booksNotes)
+    .addHelpText('after', afterTheft)
     .examples(
       'mupib auditor books',
       'mupib auditor books --reconcile',
@@ -233,6 +246,21 @@ const woundUpTexts = {
   lost: 'redemptions that the bank has not paid',
 } as const
 
+const windUpSteps = `
+If a bank was removed without warning, get its "bank last-statement" from the store that it ran on last. An old copy shows
+money that was spent since, and nothing notices that. Then:
+  1. Run this command, and then again with --pay. What the bank still owed the auditor is lost.
+  2. Rule on what "auditor frozen list" still shows.
+  3. At the bank, compare "bank statement --offline" with your own records, and pay out the balances with "bank debit
+     --offline" or "bank payout --offline". Another member must be running, to prove the removal. Settle the debts that
+     "bank books" lists by other means, because a deposit for one stays blocked.
+
+If --pay refuses and no newer store exists, the missing transfers stay booked as paid, and "auditor books --reconcile"
+names them. Pay the vendors whom you believe by other means.
+
+After every recovery of the auditor, wait for the tills, and repeat steps 1 and 2. If that recovery had neither the bank
+nor its last statement, it has guessed what the bank paid: get the statement, and first recover again.`
+
 /** Adds `auditor wind-up`. */
 export function addWindUp(auditor: Command): void {
   auditor
@@ -241,6 +269,7 @@ export function addWindUp(auditor: Command): void {
       "book what a removed bank has paid, by its last statement in the auditor's folder; repeat it after a recovery",
     )
     .option('--pay', 'also pay vendors at the present bank what the statement lacks')
+    .addHelpText('after', windUpSteps)
     .examples('mupib auditor wind-up bank', 'mupib auditor wind-up bank --pay')
     .does(async (output, bank: string, { pay = false }: { pay?: boolean }) => {
       const money = await moneyIn(output.dir)

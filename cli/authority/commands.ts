@@ -119,6 +119,11 @@ function addMembership(authority: Command): void {
     })
 }
 
+const fromOldCopy = `
+An old copy of the authority's folder, or a new authority without the earlier folder, has forgotten users, vendors and
+revocations. So make sure yourself that a --public-key was never revoked, or certified for somebody else. Revoke forgotten
+users and vendors by their certificate files. "revoke", "admit", "renew" and "end" fetch the ledger's records first.`
+
 function addCertificates(authority: Command): void {
   const days = timeIn('d', 1, 36_500)
   placed(authority.command('renew <name>'))
@@ -139,6 +144,7 @@ function addCertificates(authority: Command): void {
     .option('--public-key <hex>', 'the Ed25519 key to certify')
     .option('--days <n>', 'how long it is valid', days, 730)
     .option('--currency <code>', 'currency of a bank, such as EUR, or EUR:4 with other decimals', parseCurrency)
+    .addHelpText('after', fromOldCopy)
     .examples('mupib authority issue second-bank --role bank --out ./second-bank')
     .does(async (output, name: string, options: PlaceOptions & IssueOptions) => {
       const { issue } = await authorityModule()

@@ -2,6 +2,9 @@
 //
 // The certificates come from the earlier folder, if there is one. The records come from the ledger, because a thief of the
 // old key could have forged those in the folder, and a renewal would then admit the thief's key.
+//
+// To cut off earlier authorities later, governors sign a charter with `--cut-off` and the present certificate, and the
+// authority repeats this command. A customer without an account is in no daily round, and needs a certificate by hand.
 import { readdirSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import type { Asking } from '../../node/authority/authority.ts'

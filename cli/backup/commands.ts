@@ -6,7 +6,7 @@ export function addBackupCommand(program: Command): void {
   program
     .command('backup <folder>')
     .description(
-      'copy the folder of a bank, an auditor or a till, also while it runs; docs/operators.md says how to restore it',
+      'copy the folder of a bank, an auditor or a till, also while it runs; docs/operating/recovery.md says how to restore it',
     )
     .examples('mupib backup bank-monday --dir .mupib/bank', 'mupib bank serve --dir bank-monday --recover')
     .does(async (output, folder: string) => {

@@ -36,6 +36,6 @@ export function refuseOldNetwork(path: string): void {
   if (!isOldGenesisFile(path) && !isOldGenesisFile(genesisOf(path))) return
   const isWhole = statOf(join(path, 'genesis.json')) && !statOf(join(path, 'key.json'))
   throw new MupibError('bad_genesis', `${path} is of release 4c72fac, whose networks this version cannot run`, {
-    hint: `stop the network with that release, then: mupib migrate ${isWhole ? quoted(path) : 'NETWORK'} --out NEW; see docs/operating/early-releases.md`,
+    hint: `stop the network with that release, then: mupib migrate ${isWhole ? quoted(path) : 'NETWORK'} --out NEW; see mupib migrate --help`,
   })
 }

@@ -153,7 +153,7 @@ export async function checkFinished(reading: Reading, survey: Survey, history: H
     ...commands.map(command => `  ${command}`),
   ]
   throw new MupibError('refused', `${lines.join('\n')}\nthen migrate again`, {
-    hint: 'docs/operating/early-releases.md says what to do if something remains',
+    hint: '"mupib migrate --help" says what to do if something remains',
     unfinished: unfinished.map(({ what }) => what),
     commands,
   })

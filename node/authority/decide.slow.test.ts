@@ -555,7 +555,7 @@ it('a name that a charter has given to a validator or a governor revokes nobody'
     await expect(revoke(asking, name, 'stolen')).rejects.toMatchObject({
       code: 'wrong_role',
       message: expect.stringContaining('only a charter'),
-      hint: expect.stringMatching(name === 'w0' ? /the vendor of that name, revoke .*pem/ : /validators\.md/),
+      hint: expect.stringMatching(name === 'w0' ? /the vendor of that name, revoke .*pem/ : /membership\.md/),
     })
   expect(await revoke(asking, file, 'stolen')).toMatchObject({ name: 'w0', role: 'vendor' })
 })

@@ -110,5 +110,5 @@ const charteredError = (name: string, what: string, namesake?: IssuedCertificate
   new MupibError('wrong_role', `${name} ${what}: only a charter can replace its key or remove it`, {
     hint: namesake
       ? `if you mean the ${namesake.certificate.role} of that name, revoke ${namesake.file}`
-      : 'see "A validator\'s key is stolen" and "Change the governors" in docs/operating/validators.md',
+      : 'see "A planned change of key", "Replace a validator" and "Change the governors" in docs/operating/membership.md',
   })

@@ -1,4 +1,4 @@
-// The runbooks of docs/operating/validators.md, command by command, on the folders that `testnet generate` makes.
+// The charters of docs/operating/membership.md, command by command, on the folders that `testnet generate` makes.
 import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'

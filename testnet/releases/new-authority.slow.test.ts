@@ -1,4 +1,5 @@
-// The network of release 0.4.0 takes rules 4, and replaces its authority twice by the commands of docs/operating/authority.md.
+// The network of release 0.4.0 takes rules 4, and replaces its authority twice by the commands of
+// docs/operating/membership.md#replace-the-authority.
 import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
@@ -7,8 +8,9 @@ import { readCertificateFile } from '../../node/party/party-home.ts'
 import { eventually } from '../../node/testing/waiting.ts'
 import { startStoredNetwork } from './stored-network.ts'
 
-const page = fs.readFileSync(path.join(root, 'docs/operating/authority.md'), 'utf8')
-const commands = [...page.matchAll(/^ +((?:mupib|mv) .*)$/gm)].map(([, command]) => command)
+const page = fs.readFileSync(path.join(root, 'docs/operating/membership.md'), 'utf8')
+const runbook = page.split(/^## /m).find(section => section.startsWith('Replace the authority\n'))
+const commands = [...runbook.matchAll(/^ +((?:mupib|mv) .*)$/gm)].map(([, command]) => command)
 
 it('a network of 0.4.0 replaces its authority in good time and then with a cut-off, and pays', async () => {
   const { network, mupib, close } = await startStoredNetwork('e5f6165')

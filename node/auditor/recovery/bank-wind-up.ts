@@ -62,7 +62,7 @@ export class BankWindUp {
           'conflict',
           `the statement lacks ${counted(denied.length, 'transfer')} that ${bank} had confirmed`,
           {
-            hint: 'get one from its newest store, or rule on one transfer at a time: docs/operators.md, "A bank joins or leaves"',
+            hint: 'get one from its newest store, or see "mupib auditor wind-up --help"',
           },
         )
       await this.#correctOrders(bank, endedAt, isShown)

@@ -15,6 +15,10 @@
 // Limit: To pay a doubted approval, the auditor signs a new approval. If the revoked key has signed a decline of that
 // payment, the two together are evidence against that key. If the bank has also paid a transfer that was dated in time,
 // a later recovery goes by that transfer and submits the tokens, so the user may be charged.
+//
+// If a bank has already paid exactly the vendor's share, `frozen pay` books that and pays nothing. It fails with `conflict`
+// if the bank has paid another amount, or if a former bank has ended. The operator then reads `bank statement VENDOR`.
+// Money that went to a former key of the vendor moves with `bank open`.
 import { toHex } from '../../../proto/bytes.ts'
 import type { Certificate } from '../../../proto/certificates.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'

@@ -17,6 +17,9 @@
 //
 // If the auditor cannot tell whether a vendor has been paid already, it freezes the transfer until the operator
 // decides.
+//
+// Limit: A recovery holds every lost payment in memory. Beyond three million, it needs
+// `NODE_OPTIONS=--max-old-space-size=16000`.
 import { setTimeout as pause } from 'node:timers/promises'
 import { toHex } from '../../../proto/bytes.ts'
 import { MupibError } from '../../../proto/errors.ts'

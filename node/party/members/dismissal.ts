@@ -89,14 +89,14 @@ function reasonToStop(home: ActorHome, record: Membership | Revocation, isServin
     const ofKey = [home, ...(member ? certificatesFor(member, key.publicKey) : [])]
     if (!ofKey.some(({ fingerprint }) => fingerprint === record.certificate)) return undefined
     return new MupibError('bad_certificate', `the authority has revoked this key of ${name}`, {
-      hint: 'if it has a newer one, put that key.json and certificate.pem into its folder; else see "A key is stolen" in docs/operators.md',
+      hint: 'if it has a newer one, put that key.json and certificate.pem into its folder; else see docs/operating/stolen-keys.md',
     })
   }
   // a removed auditor can pay nobody, and its operator can read its books only while it runs
   if (record.action !== 'end' || record.name !== name || (role === 'auditor' && isServing)) return undefined
   const hint =
     role === 'bank'
-      ? 'see "A bank joins or leaves" in docs/operators.md for last statements and payouts'
+      ? 'see "A bank leaves" in docs/operating/membership.md for last statements and payouts'
       : 'a member never returns'
   return new MupibError('bad_certificate', `the authority has removed ${name}`, { hint })
 }

@@ -4,6 +4,8 @@
 // Deleting rows in place would free nothing in the value log, and little in LevelDB until much later. So pruning, like
 // a restore, builds a new store inside the old one's folder, and copies the node's votes, pending records and evidence
 // into it (node/platform/storage/replacement.ts). The disk needs room for all that stays.
+//
+// Limit: The tokens of a batch of token blocks are dropped only together, so one live token keeps its whole batch.
 import { bytesEqual, bytesOfHex } from '../../../proto/bytes.ts'
 import { ruleVersions } from '../../../proto/charter/charter.ts'
 import { Epochs } from '../../../proto/charter/epochs.ts'

@@ -4,8 +4,7 @@
 // Every seed draws the usual faults (usual.ts). It then adds a subset of the fault profiles in the table below. The seed's
 // range and its last digits choose that subset, so that a search can be aimed, and `--list seeds` prints how they do.
 //
-// No seed draws these combinations. They would end as docs/operating/rare-combinations.md says, with some books out of
-// order:
+// No seed draws these combinations. They are outside the fault model, and would end with some books out of order:
 // - An auditor is removed on slow links, or while users restore their wallets.
 // - Users restore their wallets and change their bank.
 // - A wallet gets an old store while its bank's certificate has expired.
