@@ -10,7 +10,8 @@ import { readText } from '../platform/runtime/files.ts'
 
 type Home = { readonly dir: string }
 
-const amounts: ReadonlySet<string> = new Set([
+/** The metrics that need the secret. */
+export const amounts: ReadonlySet<string> = new Set([
   'mupib_bank_liabilities',
   'mupib_auditor_float',
   'mupib_auditor_exposure',

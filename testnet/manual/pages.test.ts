@@ -11,15 +11,41 @@ import { openVendorHome } from '../../node/extensions/till.ts'
 import { settingsIn } from '../../node/platform/runtime/settings/table.ts'
 import { readValidatorConfig } from '../../node/validator/config.ts'
 import { openWalletHome } from '../../node/wallet/home.ts'
+import { errorCodes } from '../../proto/errors.ts'
 import { createNetwork } from '../network/create.ts'
 import { editConfig, type NetworkFiles } from '../network/folders.ts'
 import { commandsPage } from './commands-page.ts'
+import { errorsPage } from './errors-page.ts'
+import { metricsPage } from './metrics-page.ts'
 import { generatedPages } from './pages.ts'
 import { environment } from './settings-page.ts'
 import { configTables } from './testing/config-keys.ts'
 
+const sources = ['proto', 'consensus', 'node', 'cli', 'testnet']
+  .flatMap(folder => fs.readdirSync(folder, { recursive: true, encoding: 'utf8' }).map(file => path.join(folder, file)))
+  .filter(file => /(?<!\.test|\.bench|\.fixture)\.(js|tsx?)$/.test(file) && !file.includes('/testing/'))
+
 it('has generated pages that are up to date', async () => {
   for (const [file, text] of await generatedPages()) expect(fs.readFileSync(file, 'utf8'), 'npm run docs').toBe(text)
+})
+
+it('lists every error code with its meaning and exit code', () => {
+  const rows = [...errorsPage().matchAll(/^\| `(\w+)` \| \w.+\. \| (\d+) \|$/gm)]
+  expect(rows.map(([, code]) => code)).toEqual(errorCodes)
+  const exits = Object.fromEntries(rows.map(([, code, exit]) => [code, Number(exit)]))
+  expect(exits).toMatchObject({ no_account: 1, usage: 2, timeout: 3, bug: 70 })
+})
+
+it('lists every metric that a source names', () => {
+  const listed = metricsPage().match(/(?<=^\| `)mupib_\w+/gm)!
+  // The other names with this prefix are those of tables in PostgreSQL.
+  const named = sources
+    .filter(file => file !== 'node/extensions/postgres/tables.ts')
+    .flatMap(file => fs.readFileSync(file, 'utf8').match(/(?<=['`])mupib_[\w${}]+(?=['`])/g) ?? [])
+  expect(named).toContain('mupib_height')
+  const isListed = (name: string) => listed.some(one => new RegExp(`^${name.replace(/\$\{\w+\}/g, '\\w+')}$`).test(one))
+  expect(named.filter(name => !isListed(name))).toEqual([])
+  expect(new Set(listed).size).toBe(listed.length)
 })
 
 describe('the page of commands', () => {
@@ -105,11 +131,6 @@ describe('the page of settings', () => {
   })
 
   it('describes every environment variable that a program reads', () => {
-    const sources = ['proto', 'consensus', 'node', 'cli', 'testnet']
-      .flatMap(folder =>
-        fs.readdirSync(folder, { recursive: true, encoding: 'utf8' }).map(file => path.join(folder, file)),
-      )
-      .filter(file => /(?<!\.test|\.bench|\.fixture)\.(js|tsx?)$/.test(file) && !file.includes('/testing/'))
     const read = new Set(sources.flatMap(file => fs.readFileSync(file, 'utf8').match(/(?<=process\.env\.)\w+/g) ?? []))
     expect(read).toContain('MUPIB_DEBUG')
     expect([...read].filter(name => !environment.some(([described]) => described === name))).toEqual([])

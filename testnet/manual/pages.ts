@@ -3,10 +3,11 @@ import { fileURLToPath } from 'node:url'
 import { createProgram } from '../../cli/main.ts'
 import { jsonSchemaText } from '../experiments/file/json-schema.ts'
 import { commandsPage } from './commands-page.ts'
+import { errorsPage } from './errors-page.ts'
 import { experimentPage } from './experiment-page.ts'
 import { historyPage } from './history-page.ts'
 import { libraryPage } from './library-page.ts'
-import { limitsPage } from './limits-page.ts'
+import { metricsPage } from './metrics-page.ts'
 import { settingsPage } from './settings-page.ts'
 
 const referenceFile = (name: string): string => fileURLToPath(new URL(`../../docs/reference/${name}`, import.meta.url))
@@ -16,7 +17,8 @@ export async function generatedPages(): Promise<ReadonlyMap<string, string>> {
   return new Map([
     [referenceFile('commands.md'), commandsPage(await createProgram('all'))],
     [referenceFile('settings.md'), settingsPage()],
-    [referenceFile('limits.md'), limitsPage(fileURLToPath(new URL('../..', import.meta.url)))],
+    [referenceFile('errors.md'), errorsPage()],
+    [referenceFile('metrics.md'), metricsPage()],
     [referenceFile('library-types.md'), libraryPage()],
     [referenceFile('experiment-files.md'), experimentPage()],
     [referenceFile('history.md'), historyPage()],

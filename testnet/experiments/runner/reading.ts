@@ -66,7 +66,7 @@ async function tillsWithOpenSales({ supervisor, manifest }: RealRun): Promise<st
   return tills
 }
 
-/** Returns how far ahead an auditor may have dated its recovery. It declines payments until then (docs/reference/limits.md). */
+/** Returns how far ahead an auditor may have dated its recovery. It declines payments until then (node/auditor/recovery/guards.ts). */
 function recoveryAheadMs({ manifest: { faults } }: RealRun, auditor: string): number {
   if (!faults.some(fault => isLossOf(auditor, fault))) return 0
   const jumps = faults.flatMap(fault =>

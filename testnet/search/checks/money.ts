@@ -129,7 +129,7 @@ const waitingDecided: Checker = run => {
 
 /**
  * Returns the most tokens of a user that were consumed although their payment was declined: by a thief's block, or after a
- * thief's lie. No ledger knows of a decline, so the user is charged or declined for spending those again (docs/reference/limits.md).
+ * thief's lie. No ledger knows of a decline, so the user is charged or declined for spending those again (node/auditor/recovery/lost-blocks.ts).
  */
 function takenFrom(run: Run, user: string, key: string): number {
   const stolen = stolenIn(run)

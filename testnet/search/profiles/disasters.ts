@@ -229,7 +229,7 @@ export function withStolenBankKey(random: Random, manifest: Manifest): Manifest 
     [],
     [{ ...once, at, action: 'oldSnapshot', nodes: ['bank'], rejoin: true }],
     // The second thief only opens channels. So soon after a recovery, a channel could move a thief's deposit out of the
-    // operator's reach (docs/reference/limits.md).
+    // operator's reach, which is a known limit.
     [{ ...theft, at: end + 2_500, lasts: 700, tricks: ['channel'] }],
   ])
   const faultsMs = Math.max(manifest.phases.faults, ...more.map(({ at, lasts = 0 }) => at + lasts))
@@ -240,7 +240,7 @@ export function withStolenBankKey(random: Random, manifest: Manifest): Manifest 
 /**
  * A thief answers calls in the place of the bank (even seeds) or the auditor, and four requests in ten get a signed lie.
  *
- * After the operator has followed the runbook, all money must add up, except for the known losses (docs/reference/limits.md).
+ * After the operator has followed the runbook, all money must add up, except for the losses that `Limit:` comments name.
  * Not covered: expiring tokens, other revocations and removals, users who change their bank or key, and a till that is
  * restarted to repeat its reports.
  */
