@@ -64,7 +64,7 @@ test("the search draws both the first paper's auditor and one that declines spen
   expect(new Set(drawn)).toEqual(new Set([true, false]))
 })
 
-test.for(['plain', 'sieved', 'long', 'sparse'] as const)('%s schedules of consensus begin where it says', kind => {
+test.for(['plain', 'sieved', 'long', 'quiet'] as const)('%s schedules of consensus begin where it says', kind => {
   const { from } = seedLists.consensus.ranges.find(({ draws }) => draws.startsWith(kind))!
   expect(drawScenario(from)).toEqual(drawScenario(from, { kind }))
 })

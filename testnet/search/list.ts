@@ -36,7 +36,7 @@ const consensusSeeds: SeedList = {
       hasEvents: false,
     },
     { from: 2_000_000, draws: 'long: the chain has to be fetched in several runs', hasEvents: false },
-    { from: 3_000_000, draws: 'sparse: up to three records, with a sieve and without idle blocks', hasEvents: false },
+    { from: 3_000_000, draws: 'quiet: up to three records, with a sieve and without idle blocks', hasEvents: false },
     { from: 4_000_000, draws: 'the four kinds again, in rings, lines, stars and trees of links', hasEvents: false },
     { from: 8_000_000, draws: 'all of the above again, and so on', hasEvents: false },
   ],

@@ -328,7 +328,7 @@ export const consensusBugs: readonly ConsensusBug[] = [
     name: 'proposed-record-not-taken-up',
     summary: 'a record that a lost proposal brought is no work, although others announce it',
     patches: [never('node/validator/replica/executor.ts', 'mempool.proposedOnly.has(digest)')],
-    wish: { kind: 'sparse' },
+    wish: { kind: 'quiet' },
   },
   {
     name: 'batched-proposed-again',

@@ -178,7 +178,7 @@ export interface Wish {
 const driftMs = 500
 
 /** Kinds of schedules. They take turns, each for a million seeds. */
-const kinds = { plain: drawPlain, sieved: drawFiltered, long: drawLong, sparse: drawSparse }
+const kinds = { plain: drawPlain, sieved: drawFiltered, long: drawLong, quiet: drawQuiet }
 
 /** Draws the scenario of a seed. */
 export function drawScenario(seed: number, wish: Wish = {}): Scenario {
@@ -190,7 +190,7 @@ export function drawScenario(seed: number, wish: Wish = {}): Scenario {
 const leftAlone = ({ timing }: Scenario) => ({ isLeftAlone: true, timing: { ...timing, idleMs: 3_600_000 } })
 
 /** Draws a few records that only one validator gets each, and a filter for votes. No later work comes to their help. */
-function drawSparse(seed: number, wish: Wish): Scenario {
+function drawQuiet(seed: number, wish: Wish): Scenario {
   const random = new Random(seed).fork(9)
   const filtered = drawFiltered(seed, wish)
   const submissions = Array.from({ length: random.between(1, banks) }, (_, bank) => ({

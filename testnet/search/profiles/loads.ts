@@ -6,10 +6,10 @@ import type { Fault, Manifest } from '../../experiments/file/manifest.ts'
 import { isLossOfBank } from './usual.ts'
 
 export const withOtherLoad = (random: Random, manifest: Manifest): Manifest =>
-  random.pick([sparse, large, crowded, poor])(random, manifest)
+  random.pick([rare, large, crowded, poor])(random, manifest)
 
 /** Payments are so rare that each record has to get through without the help of a later one. */
-function sparse(random: Random, manifest: Manifest): Manifest {
+function rare(random: Random, manifest: Manifest): Manifest {
   const { load, phases } = manifest
   return {
     ...manifest,

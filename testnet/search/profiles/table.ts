@@ -167,7 +167,7 @@ const ranges: readonly Range[] = [
   range(0, ['admissions', 'events'], 'the usual faults'),
   range(pairsFrom, ['admissions', 'events'], 'two of the events of the endings 0, 2, 7, 8, 9 and 15 in every schedule'),
   range(baitFrom, overlapping, 'also two more faults when such an event begins or ends; thieves lay bait'),
-  range(3_000_000, [...overlapping, 'otherLoad'], 'also another load: sparse, large payments, many users, or users without money'),
+  range(3_000_000, [...overlapping, 'otherLoad'], 'also another load: rare payments, large payments, many users, or users without money'),
   range(4_000_000, [...overlapping, 'badClientLinks', 'forgedGroups'], 'as from 2,000,000, with bad links from banks and auditors to some validators'),
   range(4_500_000, ['overtakenAnswers'], 'f + 1 validators answer late to the bank (even seeds) or auditor, which is stopped'),
   range(5_000_000, ['keyAndStoreLost'], 'an auditor loses its store about when its key is stolen or revoked'),
