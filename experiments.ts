@@ -1,4 +1,4 @@
-// The package `mupib/experiments`: experiments, checks, adversaries, trust functions and cheats of your own. docs/researching describes it.
+// The package `mupib/experiments`: experiments, checks, adversaries, trust functions and cheats of your own. docs/research describes it.
 export type { TrustFunction } from './cli/own-code/load.ts'
 export * from './consensus/adversaries/kit.ts'
 export { type ExperimentOptions, type ExperimentResult, runExperiment } from './testnet/experiments/api.ts'

@@ -4,17 +4,17 @@ import { basename } from 'node:path'
 import { compileFunction } from 'node:vm'
 import { MupibError } from '../../proto/errors.ts'
 
-/** What a file may hold, each with its page in docs/researching. */
+/** What a file may hold, each with its page in docs/research. */
 const pages = {
-  adversary: 'adversaries.md',
-  variant: 'adversaries.md#a-variant-of-the-rules',
+  adversary: 'experiments.md#an-adversary-of-your-own',
+  variant: 'experiments.md#a-variant-of-the-rules',
   check: 'experiments.md#checks-of-your-own',
-  'trust function': 'simulations.md#a-trust-function-of-your-own',
-  cheat: 'simulations.md#a-cheat-of-your-own',
+  'trust function': 'papers.md#a-trust-function-of-your-own',
+  cheat: 'papers.md#a-cheat-of-your-own',
 } as const
 export type OwnKind = keyof typeof pages
 
-export const hintFor = (kind: OwnKind): string => `see docs/researching/${pages[kind]}`
+export const hintFor = (kind: OwnKind): string => `see docs/research/${pages[kind]}`
 
 /** Bundles, by the file name that an experiment or a command uses. */
 export type OwnCode = Readonly<Record<string, string>>

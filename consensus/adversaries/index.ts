@@ -2,7 +2,7 @@
 //
 // To add one, write its wrapper in this folder and enter it here. Experiments can then name it: `network: { byzantine:
 // { v4: NAME } }`. Test in senders.test.ts that it does what its name says, and add its row to
-// docs/researching/adversaries.md. Seeds then draw other adversaries, so run `npm run renew`. An adversary
+// testnet/manual/experiment-page.template. Seeds then draw other adversaries, so run `npm run renew`. An adversary
 // that only one experiment needs is a file beside that experiment instead.
 
 import { equivocatingProposer } from './equivocating-proposer.ts'

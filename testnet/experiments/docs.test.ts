@@ -35,7 +35,8 @@ test('the reference names every key of an experiment file', () => {
 })
 
 test('every adversary is explained', () => {
-  expect(namesIn(read('researching/adversaries'))).toEqual(adversaryNames)
+  const [, section] = reference.split(/^### (?:Adversaries|Topology)$/m)
+  expect(namesIn(section!)).toEqual(adversaryNames)
 })
 
 test('the command that the pages name lists every experiment that ships with its title', async () => {
@@ -46,7 +47,7 @@ test('the command that the pages name lists every experiment that ships with its
 })
 
 test('the examples are experiments', () => {
-  const pages = read('researching/experiments') + reference
+  const pages = read('research/experiments') + reference
   const examples = [...pages.matchAll(/```yaml\n(.*?)```/gs)].map(([, text]) => parseManifest(text!, 'example.yaml'))
   expect(examples.map(({ faults }) => faults.length)).toEqual([1, 3])
 })

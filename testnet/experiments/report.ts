@@ -44,17 +44,35 @@ export interface LeaderFigures {
 export interface ConsensusFigures {
   /** Blocks that became final. */
   readonly blocks: number
-  /** The mean time from one final block to the next. A network without records to decide makes no blocks. */
+  /**
+   * The mean time from one final block to the next, with two synced writes. An idle network makes no blocks, so only a
+   * load that keeps it busy shows the shortest period. The wait for the first block counts if it took a view timeout.
+   */
   readonly blockPeriodMs: number | undefined
-  /** From a block's proposal until it is final, over all blocks and honest validators, in milliseconds. */
+  /**
+   * From a block's proposal until the run sees it final, over all blocks and honest validators, in milliseconds. It
+   * includes four synced writes, and with the whole system the relay and the run's request. Blocks do not count once a
+   * fault has set a clock wrong, nor for a validator that missed them while it was down or paused.
+   */
   readonly finality: Percentiles | undefined
-  /** Messages between validators for each final block; undefined for a network that was run by hand. */
+  /**
+   * Messages between validators for each final block, counted once for each receiver; undefined for a network that was run
+   * by hand. Blocks that are still in flight at the end add their messages, so a short run overstates the cost.
+   */
   readonly messagesPerBlock: number | undefined
-  /** The bytes of those messages. */
+  /** The bytes of those messages, without the headers of their connections. */
   readonly bytesPerBlock: number | undefined
-  /** Messages and bytes for each block by kind of message, the most bytes first. */
+  /**
+   * Messages and bytes for each block by kind of message, the most bytes first: `proposal`, `vote` and `certificate` of
+   * consensus, `gossip` (records), `announcement` (digests of pending records), `notice` (whom the sender does not hear,
+   * and reports of held votes), and `request` and `answer` (a fetch).
+   */
   readonly kinds: readonly { readonly kind: string; readonly messages: number; readonly bytes: number }[]
-  /** The leaders with a failed, skipped or slow view. Reports of earlier versions lack this field and the next. */
+  /**
+   * The leaders with a view that `failed`, was `skipped`, or was `slow` (records waited half a timeout for its block).
+   * `lostMs` is how long records waited in a leader's failed and slow views, whoever was to blame. Reports of earlier
+   * versions lack this field and the next.
+   */
   readonly leaders?: readonly LeaderFigures[]
   /** The longest time in which a record waited and no block became final, also if that lasted to the end of the run. */
   readonly longestStallMs?: number
@@ -151,7 +169,10 @@ export interface ExperimentReport {
   readonly outcome: 'pass' | 'fail' | 'unknown'
   /** Why the outcome is not `pass`; empty if it is. */
   readonly reasons: readonly string[]
-  /** What a reader should know even if the run passed, the gravest first. Reports of earlier versions lack this field. */
+  /**
+   * What a reader should know even if the run passed, the gravest first: a halted validator, an unexpected stall, a load
+   * that was not reached, or unfinished work. Reports of earlier versions lack this field.
+   */
   readonly warnings?: readonly string[]
   /** The experiment, with its defaults filled in and its times in milliseconds. */
   readonly manifest: Manifest
@@ -181,7 +202,11 @@ export interface ExperimentReport {
   readonly phases: readonly { readonly phase: string; readonly atMs: number }[]
   /** When each fault began and ended, and whom it hit. One without effect has the reason in `skipped`, and one that cut links has a `recovery` of its own. */
   readonly faults: readonly ReportedFault[]
-  /** Each validator's states and heights over time. */
+  /**
+   * Each validator's states and heights over time. Starts, stops and pauses have their exact times; in between, the run
+   * asks for the validator's status twice a second. `silent` means no answer within 400 ms, and `refuses` that the process
+   * did not start or ended with an error. With consensus alone, or by hand, `stalled` means only a lack of links.
+   */
   readonly nodes: readonly ReportedNode[]
   /** Counts and latencies, with one value for each interval of `everyMs`. */
   readonly series: {
@@ -206,9 +231,12 @@ export interface ExperimentReport {
   readonly latency: Percentiles | undefined
   /** The same for the purchases that were held back for a verdict. */
   readonly waiting: Percentiles | undefined
-  /** The same for the time from an auditor's submission of a token block to its verified verdict. */
+  /**
+   * The same for the time from an auditor's submission of a token block to its verified verdict, which starts anew if the
+   * auditor restarts. It covers the whole run, including the time to settle.
+   */
   readonly verdictLatency: Percentiles | undefined
-  /** The figures of consensus; undefined if no block became final. */
+  /** The figures of consensus, from the first payment to the end of all faults; undefined if no block became final then. */
   readonly consensus?: ConsensusFigures | undefined
   /** Tokens that purchases spent, by verdict: those of probes are left out. */
   readonly verdicts: Readonly<Record<string, number>>
@@ -221,6 +249,11 @@ export interface ExperimentReport {
     readonly withheld: string
     readonly deficit: string
   }[]
-  /** The time from the end of all faults to the next verdict, and the longest that I9 allows. */
+  /**
+   * The time from the end of all faults, when the fault phase is over and every process is back, to the next verdict; and
+   * the longest that I9 allows. That bound is the longest pause between two dials, plus view timeouts at the length to
+   * which they have grown: two, one for each dead leader in a row, one for each turn that a running leader loses to a
+   * penalty (at most f + 1), and f + 2 more while a timeout is shorter than four link delays.
+   */
   readonly recovery: Recovery | undefined
 }

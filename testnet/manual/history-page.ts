@@ -32,7 +32,7 @@ const interfaceItems = (name: string): string =>
 export const historyPage = (): string =>
   page('the declarations in testnet/experiments/history.ts', [
     '# The history of a run',
-    'A [check of your own](../researching/experiments.md#checks-of-your-own) gets one object with these fields:',
+    'A [check of your own](../research/experiments.md#checks-of-your-own) gets one object with these fields:',
     interfaceItems('Run'),
     '## Events',
     'A run stores its events in `history.jsonl`, one on each line and in the order of time. Each has a `type`, and `at`: the milliseconds since the first payment, negative for what came before. A `Verdict` is one of [`11`, `01`, `10` and `00`](protocol.md).',

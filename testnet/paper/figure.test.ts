@@ -63,7 +63,7 @@ describe('runFigures', () => {
 })
 
 test('the documentation shows every figure', () => {
-  const page = readFileSync(new URL('../../docs/researching/simulations.md', import.meta.url), 'utf8')
+  const page = readFileSync(new URL('../../docs/research/papers.md', import.meta.url), 'utf8')
   for (const { figure } of [...figures, earlyFigure])
     expect(page).toContain(figure === 'early' ? '/early.svg' : `/figure-${figure}.svg`)
 })

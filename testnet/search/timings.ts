@@ -2,7 +2,7 @@
 // change of the programs has much the same effect, so a single run says little about a race.
 //
 // Within one version of mupib, a seed always gives the same run. In another version it gives the same schedule, that
-// is, the same faults and load, but the run differs. To make up for that, a search (docs/researching/search.md) can run
+// is, the same faults and load, but the run differs. To make up for that, a search (docs/research/search.md) can run
 // one schedule in many timings, with other keys and delays.
 //
 // Why: Nearly every change of the code makes something happen a little later. Times are part of payments and blocks, so

@@ -223,7 +223,7 @@ export const actions = {
   changeAuditor: plain('Honest users use the next auditor until the fault ends.'),
   bookByHand: plain("The bank's operator opens accounts, replaces keys, deposits and debits, and keeps no list of it."),
   emptyAccounts: plain("The operator debits honest users' balances, and deposits them again when the fault ends."),
-  remove: action('The authority ends a membership for good. Customers of a removed bank move to the first bank.', {
+  remove: action('The authority ends a membership permanently. Customers of a removed bank move to the first bank.', {
     member: z.enum(['bank-2', 'auditor-2', 'auditor-3', 'auditor-4']).describe('Who is removed.'),
     lastStatement: optional(
       z.enum(['early', 'late']),
@@ -238,7 +238,9 @@ export const actions = {
   changeValidators: action('A charter changes the validators or the rules. If it finds no quorum, it waits for one.', {
     add: numberedValidators
       .prefault([])
-      .describe('Number them after those of genesis. They are standbys from the warm-up on, so faults may name them.'),
+      .describe(
+        'Number them after those of genesis. They run as non-voting nodes from the warm-up on, so faults may name them.',
+      ),
     remove: numberedValidators.prefault([]).describe('They keep running, but no rule expects them to catch up.'),
     rules: optional(rules, 'The version to which the rules are upgraded.'),
   }),

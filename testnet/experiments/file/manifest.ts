@@ -136,7 +136,7 @@ const network = z.strictObject({
   ),
   variant: optional(
     z.union(ownFile),
-    'A [variant of the consensus rules](../researching/adversaries.md#a-variant-of-the-rules), which all validators run.',
+    'A [variant of the consensus rules](../research/experiments.md#a-variant-of-the-rules), which all validators run.',
   ),
   byzantine: z
     .record(named(/^v\d+$/, 'a validator, such as v4'), z.union([adversary, misbehaviour]))
@@ -176,7 +176,14 @@ const cheats = z.strictObject({
 const load = z.strictObject({
   users: whole(1, 200).default(4).describe('How many users buy.'),
   vendors: whole(1, 16).default(2).describe('How many vendors sell.'),
-  rate: z.number().positive().max(2_000).default(10).describe('Payments per second, of all users together.'),
+  rate: z
+    .number()
+    .positive()
+    .max(2_000)
+    .default(10)
+    .describe(
+      'Payments per second, of all users together, whether or not earlier ones have been answered. A user has at most 16 in flight; further purchases begin late, and count as not sent if the load ends first.',
+    ),
   tokens: whole(1, limits.paymentTokens).default(3).describe('The most tokens in a payment.'),
   stock: optional(
     duration,
@@ -193,7 +200,7 @@ const load = z.strictObject({
   ),
   trustModel: optional(
     z.union([z.enum(Object.keys(trustModels) as [TrustModel, ...TrustModel[]]), ...ownFile]),
-    "How a user's block size W falls with its invalid tokens. A simulation also takes [a function of your own](../researching/simulations.md#a-trust-function-of-your-own).",
+    "How a user's block size W falls with its invalid tokens. A simulation also takes [a function of your own](../research/papers.md#a-trust-function-of-your-own), as `./logistic.ts` or `{ file: ./logistic.ts, middle: 0.2 }`; its auditors' records then name the model `neutral`. Paths are relative to this file, also in a sweep.",
     '`neutral`',
   ),
   cheaters: optional(
@@ -203,7 +210,7 @@ const load = z.strictObject({
   q: optional(share, 'The probability that each token of a cheater is one that it has spent before.', '`0.2`'),
   cheat: optional(
     z.union(ownFile),
-    '[A cheat of your own](../researching/simulations.md#a-cheat-of-your-own), which chooses how the `cheaters` pay.',
+    '[A cheat of your own](../research/papers.md#a-cheat-of-your-own), which chooses how the `cheaters` pay, on either engine. Only every second vendor lets altered and forged tokens reach the auditor.',
   ),
   cheats: cheats
     .prefault({})
@@ -222,7 +229,14 @@ const load = z.strictObject({
   swindles: rarely.describe('The share of honest purchases whose vendor signs a refusal, yet presents the payment.'),
   denominations: flag.describe('Banks issue larger tokens, and users pay with a mix. `tokens` counts base values.'),
   refunds: rarely.describe("The share of honest users' delivered purchases that the vendor refunds, whole or in part."),
-  probes: z.number().min(0).max(100).default(4).describe('Token blocks per second that probes submit to validators.'),
+  probes: z
+    .number()
+    .min(0)
+    .max(100)
+    .default(4)
+    .describe(
+      'Token blocks per second that probes submit. Probes are two clients that go straight to the validators, and try double spends and repeats; I3, I11 and L1 rest on what they see. Their records count in the figures of consensus. With 0, the report has no `recovery`, and the file cannot expect `stalls` or `recoversIn`.',
+    ),
   channels: optional(
     channels,
     'Clients, which are parties of their own, pay one vendor, the `till`, through channels.',
@@ -275,7 +289,7 @@ const expect = z.strictObject({
   rateKept: optional(share, "During the faults, tokens are decided at this share of the warm-up's rate, or faster."),
   checks: optional(
     z.array(z.string().min(1)),
-    'Files with [checks of your own](../researching/experiments.md#checks-of-your-own), relative to this file.',
+    'Files with [checks of your own](../research/experiments.md#checks-of-your-own), relative to this file.',
   ),
   channels: optional(expectedOfChannels, 'Counts over all channels.'),
 })

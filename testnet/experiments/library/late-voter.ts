@@ -1,4 +1,4 @@
-// An adversary in a file of its own, for late-voter.yaml: votes come too late. docs/researching/adversaries.md explains it line by line.
+// An adversary in a file of its own, for late-voter.yaml: votes come too late. docs/research/experiments.md explains it.
 import { type Adversary, withDelays } from 'mupib/experiments'
 
 const lateVoter: Adversary<{ delay?: number }> =

@@ -1,9 +1,7 @@
 // The figures of consensus: how often blocks come, how soon they are final, and what validators send for each.
 //
 // With the same delay δ on all links and a load that keeps it busy, Simplex makes a block every 2δ, which is final
-// after 3δ. `mupib experiment run calm --set delay=50ms --set rate=20 --set blockSize=1` gives a period of 104 ms and
-// finality after 160 ms. The probes add a seventh to the messages and almost half to the bytes; `--set probes=0` leaves
-// them out.
+// after 3δ. `mupib experiment run calm --set delay=50ms --set rate=20 --set blockSize=1` shows that.
 import { rounded } from '../../../cli/terminal/statistics.ts'
 import { sum } from '../../../node/platform/runtime/lists.ts'
 import { leaderOf } from '../../../proto/chain.ts'
