@@ -1,4 +1,4 @@
-// The package `mupib`. docs/reference/library.md describes it.
+// The package `mupib`. docs/building/buying.md describes it.
 import type { CallInfo } from './node/extensions/paywall/seller/types.ts'
 
 export { followBlocks } from './cli/node/library.ts'

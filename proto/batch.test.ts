@@ -67,7 +67,7 @@ describe('a batch', () => {
     )
   })
 
-  /** The layout of docs/reference/protocol.md, for one token block. */
+  /** The layout of docs/specification/protocol.md, for one token block. */
   function framing(body: Uint8Array, length = body.length) {
     const head = new Writer().u8(9).digest(network).digest(signer).u16(1).digest(digestOf('record', body)).u32(length)
     const named = head.finish()

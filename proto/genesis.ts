@@ -110,7 +110,7 @@ export const defaultTiming: GenesisTiming = {
 export const defaultLimits: GenesisLimits = {
   proposalRecords: 512,
   clientRecords: 256,
-  // docs/operating/capacity.md says how many purchases this allows
+  // docs/operating/performance.md says how many purchases this allows
   clientBytesPerDay: 64_000_000_000,
 }
 

@@ -51,7 +51,7 @@ export const batchedProofFormat = 'mupib-proof/3'
 const formatOf = ({ batch, charters }: { readonly batch?: unknown; readonly charters?: unknown }): string =>
   batch ? batchedProofFormat : charters ? charteredProofFormat : proofFormat
 
-/** A proof. docs/reference/proofs.md specifies its file and its checks, so a change here is a change there. */
+/** A proof. docs/specification/proofs.md specifies its file and its checks, so a change here is a change there. */
 export interface VerdictProof {
   readonly network: Digest
   readonly header: Uint8Array

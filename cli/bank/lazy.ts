@@ -7,7 +7,7 @@ import type * as operations from './operations.ts'
 function sayIfBehind(error: unknown): never {
   if (!(error instanceof MupibError) || !error.fields.isStoreBehind) throw error
   throw new MupibError('store_behind', error.message, {
-    hint: 'the bank has stopped. Send no money for this booking: restore the bank (docs/operating/stores.md), and look at its books before you book this again',
+    hint: 'the bank has stopped. Send no money for this booking: restore the bank (docs/operating/recovery.md), and look at its books before you book this again',
   })
 }
 

@@ -44,7 +44,7 @@ const decisionsText = ({ vendors, held, replacements }: Pick<Batch, 'vendors' | 
     held,
     undecidedColumns,
   ) +
-  section('new keys for lost ones, which you replace by hand (docs/operating/daily-round.md)', replacements, [
+  section('new keys for lost ones, which you replace by hand (docs/operating/bank.md)', replacements, [
     ...undecidedColumns,
     { head: 'as at first', cell: row => (row.isConfirmed ? 'yes' : 'NO') },
     { head: 'key', cell: row => row.key },

@@ -3,7 +3,7 @@
 // the peak memory of any process. Needs Linux.
 // Run: node cli/join/round.bench.ts 1000 10000
 //
-// On the machine of docs/performance.md: 10,000 applicants and 100,000 entries took 146 s of processor time, and the
+// On the machine of docs/operating/performance.md: 10,000 applicants and 100,000 entries took 146 s of processor time, and the
 // bank's memory peaked at 423 MiB.
 import { execFileSync, spawnSync } from 'node:child_process'
 import * as fs from 'node:fs'

@@ -23,7 +23,11 @@ import { TillTabs } from './tabs/seller/tabs.ts'
 export const vendorSettings = {
   ...tillSettings,
   ...paywallSettings,
-  channels: optional(object(channelSettings), 'the till accepts none', 'terms for [channels](../design/channels.md)'),
+  channels: optional(
+    object(channelSettings),
+    'the till accepts none',
+    'terms for [channels](../specification/protocol.md#channels)',
+  ),
 }
 
 type FullHome = VendorHome & { readonly own: Values<typeof vendorSettings> }

@@ -1,5 +1,5 @@
 // Kinds of accusation: the signed messages and certified verdicts on which each rests, and how they stand in a file.
-// Bytes are lower-case hex. docs/reference/evidence.md says what each proves and what it cannot.
+// Bytes are lower-case hex. docs/specification/evidence.md says what each proves and what it cannot.
 //
 // Auditors make `double_selling`, `stolen_payload`, `forgery`, `bank_unpublished`, `expired_in_queue` (against
 // themselves) and `double_spending`, which appears only once the auditor of the first use has submitted that payment.

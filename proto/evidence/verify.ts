@@ -16,7 +16,7 @@
 // - If an auditor declines a payment because of a block's verdict, it dates its answer no earlier than that block. So
 //   if a block holds the payment and is dated after that answer, the auditor has submitted what it had already
 //   declined, and is guilty. If the block consumed the payment's tokens, that answer convicts it whatever the dates.
-// - An auditor that has lost its store (docs/design/recovery.md) may decline, for that reason, a payment that it had
+// - An auditor that has lost its store (docs/internals/decisions.md) may decline, for that reason, a payment that it had
 //   approved. That is no offence.
 // - `verify` checks signatures with the same code as tills and auditors.
 //

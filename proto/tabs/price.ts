@@ -1,4 +1,4 @@
-// Prices that a tab can pay. They count in micros: millionths of a minor unit. See docs/reference/tabs.md.
+// Prices that a tab can pay. They count in micros: millionths of a minor unit. See docs/building/tabs.md.
 import { MupibError } from '../errors.ts'
 import { type Currency, createAmount, formatAmount, parseAmount, parseMajor } from '../money.ts'
 

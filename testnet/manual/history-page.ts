@@ -35,7 +35,7 @@ export const historyPage = (): string =>
     'A [check of your own](../research/experiments.md#checks-of-your-own) gets one object with these fields:',
     interfaceItems('Run'),
     '## Events',
-    'A run stores its events in `history.jsonl`, one on each line and in the order of time. Each has a `type`, and `at`: the milliseconds since the first payment, negative for what came before. A `Verdict` is one of [`11`, `01`, `10` and `00`](protocol.md).',
+    'A run stores its events in `history.jsonl`, one on each line and in the order of time. Each has a `type`, and `at`: the milliseconds since the first payment, negative for what came before. A `Verdict` is one of [`11`, `01`, `10` and `00`](../specification/protocol.md).',
     eventItems().join('\n'),
     ...['BlockSeen', 'TokenSpent', 'ChannelStep', 'MoneySeen', 'AccountSeen'].flatMap(name => [
       `## ${name}`,

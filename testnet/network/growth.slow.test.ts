@@ -1,4 +1,4 @@
-// What the parties keep for a paid call. It prints the figures of docs/operating/disks.md.
+// What the parties keep for a paid call. It prints the figures of docs/operating/performance.md.
 //
 // They count the keys, values and checksums of the rows that stay, after 300 calls with two tokens each by two users.
 // The page's other figures are for 3,000 such calls: a validator's store before pruning, and for PostgreSQL

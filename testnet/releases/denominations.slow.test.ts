@@ -1,4 +1,4 @@
-// The network of release 7235c2e switches denominations on, as docs/operating/money.md says. history.ts explains the amounts.
+// The network of release 7235c2e switches denominations on, as docs/operating/bank.md says. history.ts explains the amounts.
 import { expect, it, onTestFinished } from 'vitest'
 import { editConfig } from '../network/folders.ts'
 import { pause } from '../shared/waiting.ts'

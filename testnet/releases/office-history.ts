@@ -39,7 +39,7 @@ async function chargeAndPardon(mupib: CommandLine): Promise<void> {
   await mupib.run('auditor pardon mallory --reason case-2')
 }
 
-/** Follows docs/operating/authority.md, without a cut-off. */
+/** Follows docs/operating/membership.md, without a cut-off. */
 async function replaceAuthority(mupib: CommandLine): Promise<void> {
   const move = (from: string, to: string): void =>
     fs.renameSync(path.join(mupib.folder, from), path.join(mupib.folder, to))

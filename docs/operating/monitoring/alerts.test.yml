@@ -16,7 +16,7 @@ tests:
             exp_annotations:
               summary: bad does not answer.
               description: If it has left permanently, remove it from targets.json.
-              runbook_url: docs/operating/monitoring.md#a-process-is-down
+              runbook_url: docs/operating/troubleshooting.md#a-process-does-not-serve
 
   - interval: 1m
     input_series:
@@ -30,7 +30,7 @@ tests:
             exp_annotations:
               summary: bad has failed requests.
               description: Find the route with sum by (route, status) (mupib_http_request_seconds_count{status=~"5.."}).
-              runbook_url: docs/operating/monitoring.md#a-service-fails-requests
+              runbook_url: docs/operating/troubleshooting.md#a-process-does-not-serve
 
   - interval: 1m
     input_series:
@@ -43,7 +43,7 @@ tests:
           - exp_labels: { severity: warning, job: mupib, instance: bad }
             exp_annotations:
               summary: The certificate of bad expires within two weeks.
-              runbook_url: docs/operating/members.md#a-certificate-expires
+              runbook_url: docs/operating/membership.md#a-certificate-expires
 
   - interval: 1m
     input_series:
@@ -56,7 +56,7 @@ tests:
           - exp_labels: { severity: warning, job: mupib, instance: bad }
             exp_annotations:
               summary: The TLS certificate of bad expires within two weeks.
-              runbook_url: docs/operating/monitoring.md#a-tls-certificate-expires
+              runbook_url: docs/operating/deploy.md#tls
 
   - interval: 1m
     input_series:
@@ -76,7 +76,7 @@ tests:
           - exp_labels: { severity: critical, job: mupib, instance: bad }
             exp_annotations:
               summary: bad reaches too few validators.
-              runbook_url: docs/operating/validators.md#a-validator-is-lost
+              runbook_url: docs/operating/recovery.md#a-validator-is-lost
 
   - interval: 1m
     input_series:
@@ -105,7 +105,7 @@ tests:
           - exp_labels: { severity: critical, job: mupib, instance: bad, state: starting }
             exp_annotations:
               summary: bad has been starting for minutes, and serves nobody.
-              runbook_url: docs/operating/monitoring.md#a-service-does-not-finish-starting
+              runbook_url: docs/operating/troubleshooting.md#a-process-does-not-serve
 
   - interval: 1m
     input_series:
@@ -118,7 +118,7 @@ tests:
           - exp_labels: { severity: critical, job: mupib, instance: bad, state: certificate_expired }
             exp_annotations:
               summary: The certificate of bad has expired, so its payments fail.
-              runbook_url: docs/operating/members.md#a-certificate-expires
+              runbook_url: docs/operating/membership.md#a-certificate-expires
 
   - interval: 1m
     input_series:
@@ -132,7 +132,7 @@ tests:
           - exp_labels: { severity: warning, job: mupib, instance: bad, validator: v3 }
             exp_annotations:
               summary: bad does not reach the validator v3.
-              runbook_url: docs/operating/members.md#a-validator-moves
+              runbook_url: docs/operating/membership.md#a-host-gets-a-new-name
 
   - interval: 1m
     input_series:
@@ -146,7 +146,7 @@ tests:
           - exp_labels: { severity: warning, job: mupib, instance: bad }
             exp_annotations:
               summary: The disk of bad will be full within a week.
-              runbook_url: docs/operating/disks.md#a-disk-fills-up
+              runbook_url: docs/operating/troubleshooting.md#a-disk-fills-up
 
   - interval: 1m
     input_series:
@@ -162,7 +162,7 @@ tests:
           - exp_labels: { severity: critical, job: mupib, instance: bad }
             exp_annotations:
               summary: Less than a tenth of the disk of bad is free.
-              runbook_url: docs/operating/disks.md#a-disk-fills-up
+              runbook_url: docs/operating/troubleshooting.md#a-disk-fills-up
 
   - interval: 1m
     input_series:
@@ -197,7 +197,7 @@ tests:
             exp_annotations:
               summary: bad will soon lack the room that pruning needs.
               description: Silence this alert for a validator that never prunes.
-              runbook_url: docs/operating/disks.md#a-disk-fills-up
+              runbook_url: docs/operating/troubleshooting.md#a-disk-fills-up
 
   - interval: 1m
     input_series:
@@ -212,7 +212,7 @@ tests:
           - exp_labels: { severity: critical, job: mupib }
             exp_annotations:
               summary: No block has become final for minutes.
-              runbook_url: docs/operating/validators.md#verdicts-are-slow-or-none-come
+              runbook_url: docs/operating/troubleshooting.md#verdicts-are-slow-or-none-come
 
   - interval: 1m
     input_series:
@@ -228,7 +228,7 @@ tests:
           - exp_labels: { severity: warning, job: mupib, instance: bad }
             exp_annotations:
               summary: bad is more than two minutes behind the others.
-              runbook_url: docs/operating/validators.md#verdicts-are-slow-or-none-come
+              runbook_url: docs/operating/troubleshooting.md#verdicts-are-slow-or-none-come
 
   - interval: 1m
     input_series:
@@ -241,7 +241,7 @@ tests:
           - exp_labels: { severity: critical, job: mupib, instance: bad, state: halted }
             exp_annotations:
               summary: bad has another outcome than the certified one.
-              runbook_url: docs/operating/validators.md#validators-get-different-outcomes
+              runbook_url: docs/operating/troubleshooting.md#validators-get-different-outcomes
 
   - interval: 1m
     input_series:
@@ -255,7 +255,7 @@ tests:
           - exp_labels: { severity: critical, job: mupib, instance: bad, state: suspended }
             exp_annotations:
               summary: bad does not vote, because its store lacks votes.
-              runbook_url: docs/operating/validators.md#a-validator-is-lost
+              runbook_url: docs/operating/recovery.md#a-validator-is-lost
 
   - interval: 1m
     input_series:
@@ -269,7 +269,7 @@ tests:
           - exp_labels: { severity: warning, job: mupib, instance: bad, state: stalled }
             exp_annotations:
               summary: bad waits for a quorum or for its disk.
-              runbook_url: docs/operating/validators.md#verdicts-are-slow-or-none-come
+              runbook_url: docs/operating/troubleshooting.md#verdicts-are-slow-or-none-come
 
   - interval: 1m
     input_series:
@@ -287,7 +287,7 @@ tests:
           - exp_labels: { severity: warning, job: mupib, instance: bad }
             exp_annotations:
               summary: bad lacks links to other validators.
-              runbook_url: docs/operating/validators.md#a-validator-is-lost
+              runbook_url: docs/operating/recovery.md#a-validator-is-lost
 
   - interval: 1m
     input_series:
@@ -303,7 +303,7 @@ tests:
           - exp_labels: { severity: warning, job: mupib, instance: bad }
             exp_annotations:
               summary: A write of bad takes more than 200 ms on average.
-              runbook_url: docs/operating/validators.md#verdicts-are-slow-or-none-come
+              runbook_url: docs/operating/troubleshooting.md#verdicts-are-slow-or-none-come
 
   - interval: 1m
     input_series:
@@ -317,7 +317,7 @@ tests:
           - exp_labels: { severity: warning, job: mupib, instance: bad }
             exp_annotations:
               summary: The clock of bad is more than a second off.
-              runbook_url: docs/operating/validators.md#verdicts-are-slow-or-none-come
+              runbook_url: docs/operating/troubleshooting.md#verdicts-are-slow-or-none-come
 
   - interval: 1m
     input_series:
@@ -330,7 +330,7 @@ tests:
           - exp_labels: { severity: critical, job: mupib, instance: bad }
             exp_annotations:
               summary: bad has seen a validator sign two conflicting messages; /evidence names it.
-              runbook_url: docs/operating/validators.md#a-validators-key-is-stolen
+              runbook_url: docs/operating/stolen-keys.md#a-validators-key-is-stolen
 
   - interval: 1m
     input_series:
@@ -344,7 +344,7 @@ tests:
           - exp_labels: { severity: warning, job: mupib, client: bad }
             exp_annotations:
               summary: bad has spent most of its daily budget on the ledger.
-              runbook_url: docs/operating/validators.md#verdicts-are-slow-or-none-come
+              runbook_url: docs/operating/troubleshooting.md#verdicts-are-slow-or-none-come
 
   - interval: 1m
     input_series:
@@ -358,7 +358,7 @@ tests:
           - exp_labels: { severity: warning, job: mupib, instance: bad, bank: bank }
             exp_annotations:
               summary: The float of bad at bank will be used up within four hours.
-              runbook_url: docs/operating/money.md#a-vendor-is-not-paid
+              runbook_url: docs/operating/bank.md#a-vendor-is-not-paid
 
   - interval: 1m
     input_series:
@@ -372,7 +372,7 @@ tests:
           - exp_labels: { severity: critical, job: mupib, instance: bad }
             exp_annotations:
               summary: bad has not paid a vendor for five minutes.
-              runbook_url: docs/operating/money.md#a-vendor-is-not-paid
+              runbook_url: docs/operating/bank.md#a-vendor-is-not-paid
 
   - interval: 1m
     input_series:
@@ -385,7 +385,7 @@ tests:
           - exp_labels: { severity: warning, job: mupib, instance: bad, state: frozen }
             exp_annotations:
               summary: Transfers of bad wait for your ruling.
-              runbook_url: docs/operating/stolen-keys.md#transfers-are-frozen-after-a-theft
+              runbook_url: docs/operating/stolen-keys.md#transfers-are-frozen
 
   - interval: 1m
     input_series:
@@ -399,7 +399,7 @@ tests:
           - exp_labels: { severity: warning, job: mupib, instance: bad, role: user }
             exp_annotations:
               summary: Certificates of users at bad end within 30 days.
-              runbook_url: docs/operating/members.md#a-certificate-expires
+              runbook_url: docs/operating/membership.md#a-certificate-expires
 
   - interval: 1m
     input_series:
@@ -415,7 +415,7 @@ tests:
           - exp_labels: { severity: warning, job: mupib, instance: bad, bank: bank }
             exp_annotations:
               summary: bad is near its limit with bank.
-              runbook_url: docs/operating/monitoring.md#an-auditor-declines-payments
+              runbook_url: docs/operating/troubleshooting.md#an-auditor-declines-payments
 
   - interval: 1m
     input_series:
@@ -431,7 +431,7 @@ tests:
           - exp_labels: { severity: warning, job: mupib, instance: bad }
             exp_annotations:
               summary: bad declines more than a fifth of its payments.
-              runbook_url: docs/operating/monitoring.md#an-auditor-declines-payments
+              runbook_url: docs/operating/troubleshooting.md#an-auditor-declines-payments
 
   - interval: 1m
     input_series:
@@ -445,7 +445,7 @@ tests:
           - exp_labels: { severity: warning, job: mupib, instance: bad, state: refused }
             exp_annotations:
               summary: The ledger has refused token blocks of bad.
-              runbook_url: docs/operating/monitoring.md#an-auditor-declines-payments
+              runbook_url: docs/operating/troubleshooting.md#an-auditor-declines-payments
 
   - interval: 1m
     input_series:
@@ -459,7 +459,7 @@ tests:
           - exp_labels: { severity: critical, job: mupib, instance: bad }
             exp_annotations:
               summary: bad does not reach PostgreSQL.
-              runbook_url: docs/operating/postgres.md#postgresql-is-away
+              runbook_url: docs/operating/postgres.md#no-process-serves
 
   - interval: 1m
     input_series:
@@ -479,7 +479,7 @@ tests:
           - exp_labels: { severity: critical, job: mupib, name: bad }
             exp_annotations:
               summary: No process serves bad.
-              runbook_url: docs/operating/postgres.md#no-process-is-the-owner
+              runbook_url: docs/operating/postgres.md#no-process-serves
 
   - interval: 1m
     input_series:
@@ -511,4 +511,4 @@ tests:
           - exp_labels: { severity: warning, job: mupib, instance: bad }
             exp_annotations:
               summary: The standby bad is far behind, and would take over slowly.
-              runbook_url: docs/operating/postgres.md#the-standby-lags
+              runbook_url: docs/operating/postgres.md#a-standby

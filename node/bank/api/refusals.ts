@@ -1,5 +1,5 @@
 // Makes the refusal of a booking final. A refused caller gives up. So the bank must not book a replay of that request,
-// or a delayed earlier attempt, once the money is there, not even after a restart (docs/reference/signed-http.md).
+// or a delayed earlier attempt, once the money is there, not even after a restart (docs/specification/http.md).
 //
 // Limit: A request that a bank has refused can succeed if somebody replays it within five minutes, and the bank has no
 // note of the refusal. The bank stores none if it refused before it looked at its books, as when the caller's clock is

@@ -3,7 +3,7 @@
 //
 // The list has each order's holder, name and number of tokens, in 52 bytes. Its key is derived from the bank's signing
 // key and the published hashes. With hashes alone, a recovering bank would have to try every account for every order.
-// The list also lets a repeated order find its tokens. docs/reference/privacy.md says what it reveals.
+// The list also lets a repeated order find its tokens. docs/concepts/privacy.md says what it reveals.
 import { createCipheriv } from 'node:crypto'
 import { bytesOfHex, Reader, toHex, Writer } from '../../../proto/bytes.ts'
 import { hashParts } from '../../../proto/crypto/hash.ts'

@@ -65,7 +65,7 @@ type Exposure = Omit<HttpAddress, 'port'>
 const isInTheClear = ({ host, tls, behindProxy }: Exposure): boolean => !tls && !behindProxy && !isLoopback(host)
 
 const configHint =
-  'name a certificate as "http.tls" in config.json, or set "http.behindProxy" if a proxy in front ends TLS; see docs/operating/production.md#tls'
+  'name a certificate as "http.tls" in config.json, or set "http.behindProxy" if a proxy in front ends TLS; see docs/operating/deploy.md#tls'
 
 /** Throws `bad_config` if purchases would cross a network readable: banks, auditors and tills do not start then. */
 export function checkEncrypted(address: Exposure, hint = configHint): void {

@@ -35,7 +35,7 @@ export interface Security {
 
 const signedHttp: Security = {
   description:
-    'Requests and replies are signed, as docs/reference/signed-http.md says. Whatever changes something may be repeated.',
+    'Requests and replies are signed, as docs/specification/http.md says. Whatever changes something may be repeated.',
   securitySchemes: {
     signature: {
       type: 'apiKey',

@@ -66,7 +66,7 @@ export function toStoreError(
   if (/LEVEL_LOCKED/.test(text)) return storeLocked(location)
   if (/No space left|ENOSPC|quota exceeded|EDQUOT|File too large|EFBIG/i.test(text)) {
     return new MupibError('disk_full', `disk full: store ${location} could not be written`, {
-      hint: `${makeRoomAt(location)}; everything that was acknowledged is stored. A service must be started again. See "A disk fills up" in docs/operators.md`,
+      hint: `${makeRoomAt(location)}; everything that was acknowledged is stored. A service must be started again. See "A disk fills up" in docs/operating/troubleshooting.md`,
       ...fields,
     })
   }

@@ -1,4 +1,4 @@
-// The invalid test vectors, by the number of the check in docs/reference/proofs.md that each fails. `words` are from our
+// The invalid test vectors, by the number of the check in docs/specification/proofs.md that each fails. `words` are from our
 // verifier's message, so that the test can tell that the vector fails for the intended reason. They are not shipped.
 import { concatBytes, fromHex, toHex } from '../../bytes.ts'
 import type { Charter, SignedCharter } from '../../charter/charter.ts'

@@ -225,7 +225,7 @@ function lostStoresText(run: Run): string {
   const suspended = validators.filter(name => lives.findLast(({ node }) => node === name)?.state === 'suspended')
   const tolerated = validators.length - quorumOf(validators.length)
   if (suspended.length <= tolerated) return ''
-  return `${suspended.join(', ')} lost their stores, and ${validators.length} validators bear only ${tolerated} at a time: the others are no quorum, so none can rejoin (docs/operating/validators.md); `
+  return `${suspended.join(', ')} lost their stores, and ${validators.length} validators bear only ${tolerated} at a time: the others are no quorum, so none can rejoin (docs/operating/membership.md); `
 }
 
 function judge(inquiry: Inquiry, run: Run, healedAt: number, { ms, boundMs }: Recovery): void {

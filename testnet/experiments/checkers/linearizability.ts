@@ -1,5 +1,5 @@
 // L1: the spends of every token are linearizable. That is, all records can be put in one order, each between its
-// submission and its answer, in which every answer is the one that docs/reference/protocol.md prescribes.
+// submission and its answer, in which every answer is the one that docs/specification/protocol.md prescribes.
 //
 // A token is consumed at most once, so the checker need not search for that order. It exists exactly if the consuming
 // record fits after all records that found the token free, and before all that found it consumed. The orders of

@@ -1,5 +1,5 @@
 // An adversary for a quorum that depends on it. It keeps records from becoming final while block times look normal,
-// so the ledger counts no outage (docs/design/ledger.md#outages-extend-deadlines).
+// so the ledger counts no outage (docs/internals/decisions.md#outages-extend-deadlines).
 import { type Effect, type Wrap, withEffects, withInputs } from 'mupib/experiments'
 
 /** Votes for no block but its own, which are empty. */

@@ -89,7 +89,7 @@ export async function checkRemovedBank(
     .filter(({ kind, amount, reference }) => kind === 'transfer' && amount !== '0' && paid.has(reference))
     .map(({ reference }) => reference)
   // Without a last statement, an auditor that has lost its store assumes that the transfers shown by tills are paid
-  // (docs/design/recovery.md), so skip it.
+  // (docs/internals/decisions.md), so skip it.
   const whole = [...auditors].filter(([auditor]) => hasLastStatement || !supervisor.replaced.has(auditor))
   const unpaid = (await Promise.all(whole.map(([, auditor]) => settlementsOf(auditor))))
     .flat()

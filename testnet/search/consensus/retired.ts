@@ -1,6 +1,6 @@
 // Keys that a charter has retired turn Byzantine, however many they are. They serve discarded closing blocks, which have
 // genuine certificates, and sign a chain of their own on the seal. They show what they sign only to nodes that have the
-// seal: a quorum of an epoch's keys can fool whoever is still in that epoch (docs/security.md).
+// seal: a quorum of an epoch's keys can fool whoever is still in that epoch (docs/concepts/guarantees.md).
 import type { FinalBlock, Message } from '../../../consensus/types.ts'
 import {
   type Ballot,

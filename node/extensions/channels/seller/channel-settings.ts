@@ -29,7 +29,11 @@ export const channelSettings = {
   unit: required(readUnit, 'the least amount of one payment'),
   // The default has the suites whose locks can be checked on arrival.
   suites: notNull(
-    byDefault(readSuites, ['schnorr', 'bls'], 'accepted [locks](../design/locks.md), of `schnorr`, `bls` and `xor`'),
+    byDefault(
+      readSuites,
+      ['schnorr', 'bls'],
+      'accepted [locks](../internals/decisions.md#locks), of `schnorr`, `bls` and `xor`',
+    ),
   ),
   paymentsMax: byDefault(integer(1, limits.channelPayments), limits.channelPayments, 'the most payments in a channel'),
   // A till that is there settles at once, so a long window delays a client only while the till is away.

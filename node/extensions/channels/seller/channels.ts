@@ -1,5 +1,5 @@
 // A vendor's channels: opens their store, connects their two kinds to what both share, and closes everything in order.
-// A client pays either over a stream, or through the paywall on a tab. See docs/design/channels.md.
+// A client pays either over a stream, or through the paywall on a tab. See docs/specification/protocol.md.
 
 import type { PartyLog } from '../../../party/party-log.ts'
 import { abandon, shutDown } from '../../../platform/runtime/shut-down.ts'

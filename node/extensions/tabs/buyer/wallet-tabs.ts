@@ -1,5 +1,5 @@
 // A wallet's tabs: finds one for each call, opens the next before money or time runs out, closes those that it has left,
-// and checks what their sellers have claimed. They are in the wallet's channel store. See docs/reference/tabs.md.
+// and checks what their sellers have claimed. They are in the wallet's channel store. See docs/building/tabs.md.
 //
 // A call waits while the maxima of open calls fill the deposits or the budget. It fails if no call to that server ends
 // for a minute, or for the seller's timeout if that is longer. A wallet that is short of budget first closes its idle

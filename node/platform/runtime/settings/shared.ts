@@ -20,7 +20,7 @@ const tlsFiles = object({
   key: required(path, 'path of its key, in PEM'),
 })
 
-export const tls = optional(tlsFiles, 'plain HTTP', 'serves [with TLS](../operating/production.md#tls)')
+export const tls = optional(tlsFiles, 'plain HTTP', 'serves [with TLS](../operating/deploy.md#tls)')
 
 export const serviceSettings = {
   http: group({

@@ -1,4 +1,4 @@
-// The fault `replaceAuthority`, which follows the steps of docs/operating/authority.md.
+// The fault `replaceAuthority`, which follows the steps of docs/operating/membership.md.
 import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { certify } from '../../../../cli/authority/certify.ts'
