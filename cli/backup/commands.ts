@@ -8,7 +8,7 @@ export function addBackupCommand(program: Command): void {
     .description(
       'copy the folder of a bank, an auditor or a till, also while it runs; docs/operating/recovery.md says how to restore it',
     )
-    .examples('mupib backup bank-monday --dir .mupib/bank', 'mupib bank serve --dir bank-monday --recover')
+    .examples('mupib backup bank-monday --dir .mupib/bank')
     .does(async (output, folder: string) => {
       const { backUpParty } = await import('./backup.ts')
       const made = await backUpParty(output.dir, folder)
