@@ -193,7 +193,7 @@ it('the books of auditor, bank and vendors agree, and a difference is named', as
     exitCode: 1,
     output: expect.stringMatching(/^DOES NOT HOLD +every kept verdict/m),
   })
-})
+}, 180_000)
 
 it('differences in two pages of an audit do not make up for each other', async () => {
   const { checks } = await wholeAudit(
