@@ -2,9 +2,6 @@
 // for each, and the batch is listed, certified and admitted. Gives the processor time of each step, with the bank's, and
 // the peak memory of any process. Needs Linux.
 // Run: node cli/join/round.bench.ts 1000 10000
-//
-// On the machine of docs/operating/performance.md: 10,000 applicants and 100,000 entries took 146 s of processor time, and the
-// bank's memory peaked at 423 MiB.
 import { execFileSync, spawnSync } from 'node:child_process'
 import * as fs from 'node:fs'
 import { tmpdir } from 'node:os'

@@ -1,7 +1,5 @@
 // How long a change of validators delays verdicts: `node node/validator/handover.bench.ts [rounds]`, by hand. Five nodes
 // run in this process, and a bank submits one record after the other to a validator that stays.
-//
-// On the machine of docs/operating/performance.md: in 2 rounds, the longest wait for a verdict was 0.52 view timeouts.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Change, changeValidators } from '../testing/charters.ts'
 import { TestNetwork } from '../testing/network.ts'

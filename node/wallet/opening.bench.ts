@@ -1,7 +1,5 @@
 // Measures the processor time of opening and closing a wallet, in all threads, by the number of its past payments.
 // Run: node node/wallet/opening.bench.ts 200 20000
-//
-// On the machine of docs/operating/performance.md: 13 ms with 200 past payments, and 17 ms with 20,000.
 
 import { FullWallet } from '../extensions/wallet.ts'
 import { PartyWorld } from '../testing/parties/party-world.ts'
