@@ -18,6 +18,7 @@ import { standbyHeader } from '../../node/platform/http/failover.ts'
 import { newestFormat } from '../../node/platform/storage/format.ts'
 import { eventually } from '../../node/testing/waiting.ts'
 import { parseCertificate } from '../../proto/certificates.ts'
+import { certificateToText } from '../../proto/payment/certificate-text.ts'
 import { blocksAt, openNetworkClient } from '../load/network-client.ts'
 import { charterAuthority } from '../network/ceremony.ts'
 import { upNetwork } from '../network/network.ts'
@@ -400,6 +401,7 @@ describe.skipIf(!chromium)(`a person in a browser${chromiumNote}`, { timeout: 12
     const wrong = await newTab(clockAhead(1_800_000) + withoutBank)
     await wrong.follows(`${honest}/a/one-witness`)
     await wrong.sees('Your bank does not answer')
+    expect(await wrong.tab.read('document.querySelector("details")?.textContent')).toContain('unreachable')
     // Nor in small steps, each of which is within the drift.
     await wrong.inRecord('clockOffsetMs', '() => -1_798_100')
     await wrong.clicks('Try again')
@@ -708,6 +710,12 @@ describe.skipIf(!chromium)(`a person in a browser${chromiumNote}`, { timeout: 12
     await soon(() =>
       expect(readCertificateFile(join(files.dir, 'vendors/daily-cent/certificate.pem')).issuer).toBe(issuer),
     )
+    // A service takes its renewed certificate within seconds. Until then, the wallet rightly believes none of its answers.
+    for (const { name, certificateFile } of [files.bank, ...files.auditors])
+      await soon(async () => {
+        const { headers } = await fetch(`${services[name]}/time?nonce=${'00'.repeat(16)}`)
+        expect(headers.get('mupib-certificate')).toBe(certificateToText(readCertificateFile(certificateFile)))
+      })
     await soon(() => run('auditor', 'books', '--reconcile'))
     await buy(`${honest}/a/after`)
     expect(sold('/a/after')).toEqual([2])

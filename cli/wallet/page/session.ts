@@ -43,7 +43,11 @@ const timeLimitMs = 5_000
 const checks = new CertificateChecks(roots)
 
 /** Returns undefined if the service does not answer in time, or has not signed. */
-export async function readClock(role: MemberRole, name: string, onTimeout?: () => void): Promise<Reading | undefined> {
+export async function readClock(
+  role: MemberRole,
+  name: string,
+  onFailure?: (error: MupibError) => void,
+): Promise<Reading | undefined> {
   const nonce = toHex(crypto.getRandomValues(new Uint8Array(nonceBytes)))
   const request = { method: 'GET', headers: {}, body: new Uint8Array(), signal: undefined, replyBytesMax: 1_024 }
   try {
@@ -61,18 +65,23 @@ export async function readClock(role: MemberRole, name: string, onTimeout?: () =
     await withCharters(epochs, () => peer.base, { limitMs: timeLimitMs }, verified)
     return { earliest: time - receivedAt, latest: time - sentAt }
   } catch (error) {
-    if ((error as MupibError).code === 'timeout') onTimeout?.()
+    onFailure?.(error as MupibError)
     return undefined
   }
 }
 
 async function setClock(store: PageStore, bank: string): Promise<void> {
-  const read = (role: MemberRole, name: string) => readClock(role, name, () => givenUp.add(role))
+  let failure: MupibError | undefined
+  const read = (role: MemberRole, name: string) =>
+    readClock(role, name, error => {
+      failure = error
+      if (error.code === 'timeout') givenUp.add(role)
+    })
   const readings = await Promise.all([read('bank', bank), read('auditor', settings.auditor)])
   const { clockOffsetMs = 0 } = store.records
   const { driftMs } = genesis.timing
   const origin = agreedOrigin(readings, deviceNow() + clockOffsetMs - performance.now(), driftMs)
-  if (origin === undefined) throw new Trouble(readings.includes(undefined) ? silentServices() : 'clocks_differ')
+  if (origin === undefined) throw new Trouble(failure ? silentServices() : 'clocks_differ', failure)
   setOrigin(origin)
   const offset = Date.now() - deviceNow()
   // One service must not change the offset. It could otherwise move the clock by the drift at each action, without end.
