@@ -22,19 +22,41 @@ it('reads only the tabs whose digests begin with a text', async () => {
   for (const text of ['5e', '5D1', 'tea', 'f'.repeat(65)]) expect(await found(text)).toEqual([])
 })
 
-it('reads only the newest tabs, also of a store from before their index', async () => {
+const digestOf = (expiry: number) => String(9 - expiry).repeat(64)
+const stored = (expiry: number) => ({ channel: digestOf(expiry), terms: { expiry } }) as StoredChannel
+
+/** Returns a store of an earlier version with three tabs, of which the second is reviewed. */
+async function storeWithoutIndex() {
   const store = new ChannelStore(createMemoryDatabase())
-  const digestOf = (expiry: number) => String(9 - expiry).repeat(64)
-  const stored = (expiry: number) => ({ channel: digestOf(expiry), terms: { expiry } }) as StoredChannel
   vi.spyOn(tables.channel, 'put').mockImplementation(([channel]) => tables.unsettled.put([channel], true))
-  const read = vi.spyOn(store, 'channel').mockImplementation(channel => stored(9 - Number(channel[0])))
+  vi.spyOn(store, 'channel').mockImplementation(channel => stored(9 - Number(channel[0])))
+  await store.database.write([1, 2, 3].map(at => tables.tab.put([digestOf(at)], at === 2 ? { isReviewed: true } : {})))
+  return store
+}
+
+it('lists all tabs of an earlier version without writing, and only the newest once they are indexed', async () => {
+  const store = await storeWithoutIndex()
   const newest = async (count: number) => (await store.tabs({ newest: count })).map(({ channel }) => channel)
-  await store.database.write([1, 2, 3].map(expiry => tables.tab.put([digestOf(expiry)], {})))
+  const write = vi.spyOn(store.database, 'write')
+  expect(await newest(2)).toHaveLength(3)
+  expect(write).not.toHaveBeenCalled()
+  await store.indexTabs('till')
   expect(await newest(2)).toEqual([2, 3].map(digestOf))
   for (const expiry of [4, 5]) await store.create(stored(expiry), {})
   await store.create(stored(6))
   await store.drop(digestOf(5))
-  read.mockClear()
-  expect(await newest(2)).toEqual([3, 4].map(digestOf))
-  expect(read).not.toHaveBeenCalled()
+  expect([await newest(2), await store.unreviewedTabs()]).toEqual([[3, 4].map(digestOf), []])
+})
+
+it('finds the tabs that a wallet has yet to review, without reading any', async () => {
+  const store = await storeWithoutIndex()
+  await store.indexTabs('wallet')
+  const decode = vi.spyOn(tables.tab, 'decodeRow').mockClear()
+  for (const expiry of [4, 5]) await store.create(stored(expiry), { isReviewed: false })
+  await store.putTab(digestOf(1), { isReviewed: true })
+  await store.putTab(digestOf(4), {})
+  await store.drop(digestOf(5))
+  await store.indexTabs('wallet')
+  expect(await store.unreviewedTabs()).toEqual([4, 3].map(digestOf))
+  expect(decode).not.toHaveBeenCalled()
 })

@@ -139,15 +139,20 @@ export const tables = {
   tab: table(0x8a, [channelId], codec.json<object>()),
   /** The tabs by their expiry, so that a list of the newest need not read the others. */
   tabByExpiry: table(0x8f, [column.number, channelId], codec.flag),
-  /** Set once `tabByExpiry` is complete. Stores of earlier versions lack that table. */
-  tabByExpiryIsComplete: table(0x90, [], codec.flag),
+  /** The tabs that a wallet has yet to review, so that its start need not read the others. */
+  unreviewedTab: table(0x91, [channelId], codec.flag),
+  /** Set once those two tables are complete. Stores of earlier versions lack them. */
+  tabsAreIndexed: table(0x90, [], codec.flag),
   /** By unsettled channel, at a vendor: its client's consent to a joint close. */
   consent: table(0x8c, [channelId], consentCodec),
   /** By unsettled channel, at a vendor: a claim of what it has earned so far, for the case that the vendor's key changes. */
   spareClaim: table(0x8e, [channelId], { encode: encodeClaim, decode: decodeClaim }),
 }
 
-/** Asks for the tabs whose digests begin with a text, or else for so many of the newest. Without either, for all. */
+/** Tills and wallets each have their own kind of row for a tab. A wallet's new tab says that it is not reviewed. */
+type TabRow = object & { readonly isReviewed?: boolean | undefined }
+
+/** Asks for the tabs whose digests begin with a text, or else for at least so many of the newest. Without either, for all. */
 export interface AskedTabs {
   readonly begins?: string | undefined
   readonly newest?: number | undefined
@@ -159,6 +164,11 @@ function beginningWith(text: string): ScanOptions<[Digest]> {
   return { from: [text.padEnd(64, '0')], before: [text.padEnd(66, 'f')] }
 }
 
+const indexRowsOf = ({ channel, terms }: StoredChannel, isUnreviewed: boolean): WriteOp[] => [
+  tables.tabByExpiry.put([terms.expiry, channel], true),
+  ...(isUnreviewed ? [tables.unreviewedTab.put([channel], true)] : []),
+]
+
 export class ChannelStore {
   readonly database: Database
 
@@ -167,26 +177,21 @@ export class ChannelStore {
   }
 
   /** Stores a channel, or with `tab` a tab. The party does so before it gives anybody its signature on the terms. */
-  create(stored: StoredChannel, tab?: object): Promise<void> {
-    const { channel, terms } = stored
-    const ofTab = tab ? [tables.tab.put([channel], tab), tables.tabByExpiry.put([terms.expiry, channel], true)] : []
+  create(stored: StoredChannel, tab?: TabRow): Promise<void> {
+    const { channel } = stored
+    const ofTab = tab ? [tables.tab.put([channel], tab), ...indexRowsOf(stored, tab.isReviewed === false)] : []
     return this.#write([tables.channel.put([channel], stored), tables.unsettled.put([channel], true), ...ofTab])
   }
 
-  /** Returns the row of a tab; undefined for any other channel. Tills and wallets each have their own kind of row. */
+  /** Returns the row of a tab; undefined for any other channel. */
   tab<Row extends object>(channel: Digest): Row | undefined {
     return tables.tab.get(this.database, [channel]) as Row | undefined
   }
 
   async tabs<Row extends object>({ begins = '', newest }: AskedTabs = {}): Promise<{ channel: Digest; row: Row }[]> {
-    if (newest === undefined) {
+    if (newest === undefined || !tables.tabsAreIndexed.has(this.database, [])) {
       const rows = await tables.tab.list(this.database, beginningWith(begins))
       return rows.map(({ key, value }) => ({ channel: key[0], row: value as Row }))
-    }
-    if (!tables.tabByExpiryIsComplete.has(this.database, [])) {
-      const all = (await this.#channelsIn(tables.tab)).flatMap(channel => this.channel(channel) ?? [])
-      const rows = all.map(({ channel, terms }) => tables.tabByExpiry.put([terms.expiry, channel], true))
-      await this.#write([...rows, tables.tabByExpiryIsComplete.put([], true)])
     }
     const found = await tables.tabByExpiry.list(this.database, { reverse: true, limit: newest })
     return found.reverse().flatMap(({ key: [, channel] }) => {
@@ -195,13 +200,32 @@ export class ChannelStore {
     })
   }
 
+  /**
+   * Indexes the tabs of an earlier version. A wallet or a till does so before it uses any. A listing must not, or the
+   * earlier version would refuse the store.
+   */
+  async indexTabs(owner: 'wallet' | 'till'): Promise<void> {
+    if (tables.tabsAreIndexed.has(this.database, [])) return
+    const rows = (await this.tabs<TabRow>()).flatMap(({ channel, row }) => {
+      const stored = this.channel(channel)
+      return stored ? indexRowsOf(stored, owner === 'wallet' && !row.isReviewed) : []
+    })
+    await this.#write([...rows, tables.tabsAreIndexed.put([], true)])
+  }
+
+  /** Call `indexTabs` first. */
+  unreviewedTabs(): Promise<Digest[]> {
+    return this.#channelsIn(tables.unreviewedTab)
+  }
+
   async hasTabs(): Promise<boolean> {
     return (await tables.tab.list(this.database, { limit: 1 })).length > 0
   }
 
-  putTab(channel: Digest, row: object, progress?: Progress, spareClaim?: VendorClaim): Promise<void> {
+  putTab(channel: Digest, row: TabRow, progress?: Progress, spareClaim?: VendorClaim): Promise<void> {
     return this.#write([
       tables.tab.put([channel], row),
+      ...(row.isReviewed ? [tables.unreviewedTab.delete([channel])] : []),
       ...(spareClaim ? [tables.spareClaim.put([channel], spareClaim)] : []),
       ...(progress ? [tables.progress.put([channel], progress)] : []),
     ])
@@ -270,7 +294,7 @@ export class ChannelStore {
 
   /** Deletes a channel that never opened. Its client may offer it again. */
   drop(channel: Digest): Promise<void> {
-    const all = [tables.channel, tables.unsettled, tables.tab, tables.consent]
+    const all = [tables.channel, tables.unsettled, tables.tab, tables.unreviewedTab, tables.consent]
     const byExpiry = tables.tabByExpiry.delete([this.channel(channel)?.terms.expiry ?? 0, channel])
     return this.#write([...all.map(byChannel => byChannel.delete([channel])), byExpiry])
   }

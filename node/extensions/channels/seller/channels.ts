@@ -52,6 +52,7 @@ export class VendorChannels {
     const { live, streams, tabs } = channels
     void damage.promise.then(live.failStop.stop)
     try {
+      await live.store.indexTabs('till')
       await live.resume(streams ? [streams, tabs] : [tabs])
       return channels
     } catch (error) {

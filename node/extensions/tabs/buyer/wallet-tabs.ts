@@ -133,9 +133,10 @@ export class WalletTabs {
     const store = await openChannelStore(wallet.home)
     try {
       const tabs = new WalletTabs(wallet, spending, store)
-      for (const { channel, row } of await store.tabs<BuyerRow>()) {
+      await store.indexTabs('wallet')
+      for (const channel of await store.unreviewedTabs()) {
         // The deposit of a former key's tab comes back at its expiry.
-        const isOwn = !row.isReviewed && bytesEqual(store.channel(channel)!.terms.client, wallet.home.key.publicKey)
+        const isOwn = bytesEqual(store.channel(channel)!.terms.client, wallet.home.key.publicKey)
         if (isOwn) tabs.#tabs.add(new BuyerTab(tabs.#context, channel))
       }
       tabs.#timer = setInterval(() => tabs.#sweep(), times.sweep)
@@ -386,7 +387,7 @@ export class WalletTabs {
     const parties = { network: home.network, bank, vendor: quote.publicKey }
     const dates = { openBy: now + channelLimits.openWithinMs, expiry: now + tabLimits.lifeMs }
     const terms = { ...parties, ...dates, suite: 'xor', unit, paymentsMax, windowMs: quote.windowMs } as const
-    const row: BuyerRow = { index: 0, acknowledged: '0', bound: '0' }
+    const row: BuyerRow = { index: 0, acknowledged: '0', bound: '0', isReviewed: false }
     const place = { name: quote.vendor, url: quote.address }
     const { channel } = await draftChannel(store, terms, home.key.publicKey, place, row)
     const tab = new BuyerTab(this.#context, channel)
