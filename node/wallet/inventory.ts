@@ -70,7 +70,12 @@ export class Inventory {
   readonly #groups = new Map<string, Run[]>()
 
   constructor(runs: readonly RunChange[] = []) {
-    for (const run of runs) this.set(run)
+    for (const run of runs) {
+      // Most withdrawals have one run, and a command should not pay for splicing each.
+      const name = groupName(run)
+      if (run.state && !this.#groups.has(name)) this.#groups.set(name, [run as Run])
+      else this.set(run)
+    }
   }
 
   get runs(): Run[] {

@@ -225,7 +225,8 @@ export class WalletCore {
   /** Returns what the wallet holds. Amounts in minor units. */
   balance(): Record<string, unknown> {
     const now = Date.now()
-    const free = this.state.runsIn('free')
+    const { usable } = this.state
+    const { free = [], pledged = [], returning = [], unchecked = [] } = Object.groupBy(usable, run => run.state.kind)
     const spendable = free.filter(({ group }) => group.payBy > now)
     return {
       name: this.home.name,
@@ -242,10 +243,10 @@ export class WalletCore {
        * bring money.
        */
       expired: countOf(free.filter(({ group }) => group.expiry <= now)),
-      pledged: countOf(this.state.runsIn('pledged')),
-      returning: countOf(this.state.runsIn('returning')),
-      unchecked: countOf(this.state.runsIn('unchecked')),
-      ofOtherBanks: this.state.tokens.size - countOf(this.state.usable),
+      pledged: countOf(pledged),
+      returning: countOf(returning),
+      unchecked: countOf(unchecked),
+      ofOtherBanks: this.state.tokens.size - countOf(usable),
       open: this.state.openEntries.length,
       totals: this.state.totals,
     }
