@@ -80,6 +80,19 @@ it('owes nothing until its operator says so, then pays once, and leaves the toke
   expect(auditor.context.store.block(user.key, 1)).toBeUndefined()
 })
 
+it('reads none of the blocks in which the user has spent other publications', async () => {
+  await recover()
+  await show()
+  for (let blocks = 0; blocks < 3; blocks++) {
+    await world.buy(auditor, user, await world.withdraw(user, 1, 1n))
+    await auditor.flush()
+  }
+  expect(auditor.context.store.user(user.key)!.last.number).toBe(3)
+  const read = vi.spyOn(auditor.context.store, 'block')
+  expect([(await auditor.frozen.list()).length, await rule('pay')]).toEqual([1, 'released'])
+  expect(read).not.toHaveBeenCalled()
+})
+
 /** Has the bank pay under the revoked key, unseen by the recovery. */
 function payUnseen(amount: bigint) {
   const heading = { network: former.network, signer: former.fingerprint, payload: world.digest(payment), time: 1 }

@@ -226,8 +226,7 @@ export class FrozenTransfers {
     const { payload } = payable
     const paid = await this.#paidFor(payable, given)
     const ruled = this.#outcome(given.ruling, paid)
-    // Look for the blocks only if their books change. The search is slow, and a wind-up may rule on thousands of
-    // transfers.
+    // Look for the blocks only if their books change, because a wind-up may rule on thousands of transfers.
     const isAsBooked =
       paid && toHex(paid.statement.payee) === payable.vendor && paid.statement.amount === payable.amount
     const blocks = ruled === 'released' || isAsBooked ? [] : await this.#blocksOf(payload)
@@ -340,32 +339,36 @@ export class FrozenTransfers {
 
   /** Returns the blocks whose books count the transfer, and all that were being decided during the search. */
   async #blocksOf(payment: Digest): Promise<BlockOf[]> {
-    const user = this.#userOf(payment)
+    const user = toHex(this.#context.store.payments.presented(payment)!.payment.holder)
     const next = (): number => (this.#context.store.user(user)?.last.number ?? 0) + 1
     const first = next()
     const found = (await this.#decided([payment])).get(payment)!
     return [...found, ...Array.from({ length: next() - first + 1 }, (_, at) => ({ user, number: first + at }))]
   }
 
-  #userOf(payment: Digest): string {
-    return toHex(this.#context.store.payments.presented(payment)!.payment.holder)
-  }
-
   /**
-   * Finds the payments by searching all blocks of their users. An approval does not name the block that later takes its
-   * payment, and a thief may have put a payment into several.
+   * Finds the payments in the decided blocks that have tokens of the same publication. An approval does not name the
+   * block that later takes its payment, and a thief may have put a payment into several.
    */
   async #decided(payments: readonly Digest[]): Promise<Map<Digest, Decided[]>> {
     const { money, store, home } = this.#context
     const found = new Map(payments.map((payment): [Digest, Decided[]] => [payment, []]))
-    for (const user of new Set(payments.map(payment => this.#userOf(payment))))
-      for await (const { number } of money.blockBooks(user)) {
+    const [searched, read] = [new Set<string>(), new Set<string>()]
+    for (const payment of payments) {
+      const { holder, tokens } = store.payments.presented(payment)!.payment
+      const [user, { bank, publication }] = [toHex(holder), tokens[0]!.group]
+      if (searched.has(`${user} ${bank} ${publication}`)) continue
+      searched.add(`${user} ${bank} ${publication}`)
+      for (const { number } of await store.blocksWith(bank, publication, user)) {
+        if (read.has(`${user} ${number}`) || !money.booksOf(user, number)) continue
+        read.add(`${user} ${number}`)
         const stored = store.blockAnswer(user, number)!
         const transactions = withValues(home, store.block(user, number)!.record.record, transactionsOf(stored))
         const paidFor = new Set(bookedOf(stored, transactions))
         for (const verdict of signedOf(stored, transactions))
           found.get(verdict.payload)?.push({ user, number, received: paidFor.has(verdict) ? consumedIn(verdict) : 0n })
       }
+    }
     return found
   }
 }
