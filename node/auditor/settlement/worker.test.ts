@@ -162,3 +162,12 @@ it('settles although a new item arrives during every attempt', async () => {
   await worker.settled()
   expect([...worker.open.keys()]).toEqual([3])
 })
+
+it('removes an item once, without walking through the others', () => {
+  const open = new Map([[1, 'stored']])
+  const worker = new Worker<string>({ open, ...quiet(), send: async () => {} })
+  worker.add(2, 'added')
+  const walks = vi.spyOn(open, Symbol.iterator)
+  expect(['added', 'added', 'stored', 'unknown'].map(item => worker.remove(item))).toEqual([2, undefined, 1, undefined])
+  expect([open.size, walks.mock.calls.length]).toEqual([0, 0])
+})

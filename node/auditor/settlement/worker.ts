@@ -24,6 +24,8 @@ export interface WorkerOptions<T> {
 
 export class Worker<T> {
   readonly open: Map<number, T>
+  /** The number of each open item. A wind-up removes all items of a bank, one at a time. */
+  readonly #numbers: Map<T, number>
   /** Numbers of the open items that were added as repeats. */
   readonly repeats = new Set<number>()
   /**
@@ -48,6 +50,7 @@ export class Worker<T> {
 
   constructor(options: WorkerOptions<T>) {
     this.open = options.open
+    this.#numbers = new Map(this.open.entries().map(([number, item]) => [item, number]))
     this.#due = new Map(this.open)
     this.#options = options
   }
@@ -59,21 +62,20 @@ export class Worker<T> {
   add(number: number, item: T, isRepeat = false): void {
     if (isRepeat) this.repeats.add(number)
     this.open.set(number, item)
+    this.#numbers.set(item, number)
     this.#due.set(number, item)
     if (!this.#isGathering) this.#wake()
   }
 
   /** Takes an item out without sending it. Returns its number, if it was open. */
   remove(item: T): number | undefined {
-    for (const [number, open] of this.open)
-      if (open === item) {
-        this.#end(number)
-        return number
-      }
-    return undefined
+    const number = this.#numbers.get(item)
+    if (number !== undefined) this.#end(number)
+    return number
   }
 
   #end(number: number): void {
+    this.#numbers.delete(this.open.get(number)!)
     for (const numbers of [this.open, this.#due, this.repeats]) numbers.delete(number)
   }
 
