@@ -245,7 +245,7 @@ describe('the groups of commands', () => {
   it('load no database, certificates or network before a command needs them', async () => {
     const loaded = await loadedBy('commands.ts')
     expect(loaded).toContain('commander')
-    expect(loaded.filter(file => /^(level|fastify|libp2p|protobufjs.*|@peculiar.*|@libp2p.*)$/.test(file))).toEqual([])
+    expect(loaded.filter(file => /^(level|fastify|libp2p|protobufjs.*|asn1js|@libp2p.*)$/.test(file))).toEqual([])
   })
 
   it('load no server to call a running service', async () => {

@@ -61,6 +61,21 @@ it('is the same for the same request', async () => {
   expect(bytesEqual(one.der, other.der)).toBe(true)
 })
 
+it('has the bytes that @peculiar/x509 writes, also for odd serial numbers and around the year 2050', async () => {
+  const validity = { notBefore: Date.UTC(2050, 0) - 1, notAfter: Date.UTC(2050, 0) }
+  const issuer = await createRootCertificate({ name: 'authority', key: authority, ...validity, serialNumber: '80' })
+  const request = { issuer, issuerKey: authority, name: 'bo', publicKey: keyOf('bo').publicKey, ...validity }
+  const currency = { code: 'EUR', decimals: 2 }
+  const replacedKeys = Array.from({ length: 8 }, (_, i) => toHex(keyOf(`earlier ${i}`).publicKey))
+  const bank = await issueCertificate({ ...request, role: 'bank', currency, serialNumber: '0001' })
+  const user = await issueCertificate({ ...request, role: 'user', replacedKeys, serialNumber: '123' })
+  expect([issuer, bank, user].map(({ facts }) => facts.fingerprint.slice(0, 16))).toEqual([
+    '518854a9f877cd11',
+    'd9e208b6a5552cb9',
+    '757c42fcaa5f75e3',
+  ])
+})
+
 it('renews under the same name, role and key, or with a new key', async () => {
   const earlier = issued[0]!
   const later = { issuer: root, issuerKey: authority, notBefore: validity.notBefore + day, notAfter: validity.notAfter }

@@ -221,15 +221,17 @@ function replacedKeysOf(value: Uint8Array | undefined, role: Role, publicKey: st
   return keys
 }
 
-const basicConstraints = '2.5.29.19'
-const keyUsage = '2.5.29.15'
+export const basicConstraints = '2.5.29.19'
+export const keyUsage = '2.5.29.15'
+export const subjectKeyIdentifier = '2.5.29.14'
+export const authorityKeyIdentifier = '2.5.29.35'
 
 /** By the DER content of their identifiers. */
 const knownExtensions = new Map([
   ['551d13', basicConstraints],
   ['551d0f', keyUsage],
-  ['551d0e', '2.5.29.14'],
-  ['551d23', '2.5.29.35'],
+  ['551d0e', subjectKeyIdentifier],
+  ['551d23', authorityKeyIdentifier],
   ['2b0601040181fd591101', roleExtension],
   ['2b0601040181fd591102', replacedKeysExtension],
   ['2b0601040181fd591103', currencyExtension],
@@ -271,7 +273,7 @@ function checkConstraints(extensions: ReadonlyMap<string, Uint8Array>, role: Rol
 const ed25519Identifier = '300506032b6570'
 
 /** The signed bytes and the signature of a certificate: SEQUENCE { tbs, algorithm, BIT STRING }. */
-export function splitCertificate(der: Uint8Array): { tbs: Uint8Array; signature: Uint8Array } {
+function splitCertificate(der: Uint8Array): { tbs: Uint8Array; signature: Uint8Array } {
   const whole = derElement(der, 0, 0x30)
   if (whole.end !== der.length) refuse('bytes after its end')
   const tbs = derElement(der, whole.start, 0x30)

@@ -1,22 +1,24 @@
 // Creates the certificates that certificates.ts reads. A file of its own, so that commands that only read
-// certificates do not wait for the library to load.
-import 'reflect-metadata'
-import * as x509 from '@peculiar/x509'
+// certificates do not wait for the library to load. All have one form, which this file gives in ASN.1 (RFC 5280, 4.1).
+// An X.509 library takes milliseconds for each, and the authority issues thousands in one batch.
+import * as asn1 from 'asn1js'
 import { bytesEqual, fromHex, toHex } from './bytes.ts'
 import {
+  authorityKeyIdentifier,
+  basicConstraints,
   type Certificate,
   currencyExtension,
   currencyValue,
+  keyUsage,
   parseCertificate,
   refuse,
   replacedKeysExtension,
   roleExtension,
   roleValue,
-  splitCertificate,
-  subjectOf,
+  subjectKeyIdentifier,
 } from './certificates.ts'
 import { sha256 } from './crypto/hash.ts'
-import { type SigningKey, signatureBytes, signUntagged, spkiOf } from './crypto/keys.ts'
+import { type SigningKey, signUntagged, spkiOf } from './crypto/keys.ts'
 import { MupibError } from './errors.ts'
 import type { Currency } from './money.ts'
 import { isName, type Role } from './records.ts'
@@ -77,7 +79,7 @@ export async function renewCertificate(
 }
 
 /** RFC 7093, method 1: the leftmost 160 bits of SHA-256 over the key. */
-const keyIdentifier = (publicKey: Uint8Array): string => toHex(sha256(publicKey).subarray(0, 20))
+const keyIdentifier = (publicKey: Uint8Array): Uint8Array => sha256(publicKey).subarray(0, 20)
 
 function randomSerial(): string {
   const bytes = crypto.getRandomValues(new Uint8Array(16))
@@ -86,31 +88,54 @@ function randomSerial(): string {
   return toHex(bytes)
 }
 
-/** An OCTET STRING (ITU-T X.690, 8.7) with its length in the shortest form. */
-function derOctets(bytes: Uint8Array): Uint8Array<ArrayBuffer> {
-  const { length } = bytes
-  const short = length < 0x80 ? [length] : length < 0x100 ? [0x81, length] : [0x82, length >> 8, length & 0xff]
-  return Uint8Array.of(0x04, ...short, ...bytes)
+const derOf = (element: asn1.AsnType): Uint8Array => new Uint8Array(element.toBER())
+const sequence = (...value: asn1.AsnType[]): asn1.Sequence => new asn1.Sequence({ value })
+const octets = (valueHex: Uint8Array): asn1.OctetString => new asn1.OctetString({ valueHex })
+const bits = (valueHex: Uint8Array, unusedBits = 0): asn1.BitString => new asn1.BitString({ valueHex, unusedBits })
+const identifier = (value: string): asn1.ObjectIdentifier => new asn1.ObjectIdentifier({ value })
+const tagged = (tagNumber: number) => ({ idBlock: { tagClass: 3, tagNumber } })
+const isTrue = new asn1.Boolean({ value: true })
+const ed25519 = sequence(identifier('1.3.101.112'))
+
+/** A UTCTime ends with the year 2049. */
+const time = (milliseconds: number): asn1.UTCTime =>
+  new (milliseconds < Date.UTC(2050, 0) ? asn1.UTCTime : asn1.GeneralizedTime)({ valueDate: new Date(milliseconds) })
+
+/** Returns what `subjectOf` shows: CN, OU and O. */
+function distinguishedName(name: string, role: Role): asn1.Sequence {
+  const attribute = (id: string, value: string): asn1.Set =>
+    new asn1.Set({ value: [sequence(identifier(id), new asn1.PrintableString({ value }))] })
+  return sequence(attribute('2.5.4.3', name), attribute('2.5.4.11', role), attribute('2.5.4.10', 'mupib'))
 }
 
-function extensionsOf({ role, publicKey, issuerKey, currency, replacedKeys = [] }: Creation): x509.Extension[] {
-  const isRoot = role === 'authority'
-  const usage = isRoot
-    ? x509.KeyUsageFlags.keyCertSign | x509.KeyUsageFlags.cRLSign
-    : x509.KeyUsageFlags.digitalSignature
-  return [
-    isRoot
-      ? new x509.BasicConstraintsExtension(true, 0, true)
-      : new x509.BasicConstraintsExtension(false, undefined, true),
-    new x509.KeyUsagesExtension(usage, true),
-    new x509.SubjectKeyIdentifierExtension(keyIdentifier(publicKey)),
-    new x509.AuthorityKeyIdentifierExtension(keyIdentifier(issuerKey.publicKey)),
-    new x509.Extension(roleExtension, false, roleValue(role)),
-    ...(currency ? [new x509.Extension(currencyExtension, false, currencyValue(currency))] : []),
+const extension = (id: string, der: Uint8Array): asn1.Sequence => sequence(identifier(id), octets(der))
+const critical = (id: string, value: asn1.AsnType): asn1.Sequence =>
+  sequence(identifier(id), isTrue, octets(derOf(value)))
+
+/** A root may issue certificates, but none that may issue in turn. Its key usage is keyCertSign and cRLSign. */
+const rootExtensions = [
+  critical(basicConstraints, sequence(isTrue, new asn1.Integer({ value: 0 }))),
+  critical(keyUsage, bits(Uint8Array.of(0b0000_0110), 1)),
+]
+
+/** Any other party may issue none. Its key usage is digitalSignature. */
+const partyExtensions = [
+  critical(basicConstraints, sequence()),
+  critical(keyUsage, bits(Uint8Array.of(0b1000_0000), 7)),
+]
+
+function extensionsOf({ role, publicKey, issuerKey, currency, replacedKeys = [] }: Creation): asn1.Sequence {
+  const issuer = new asn1.Primitive({ ...tagged(0), valueHex: keyIdentifier(issuerKey.publicKey) })
+  return sequence(
+    ...(role === 'authority' ? rootExtensions : partyExtensions),
+    extension(subjectKeyIdentifier, derOf(octets(keyIdentifier(publicKey)))),
+    extension(authorityKeyIdentifier, derOf(sequence(issuer))),
+    extension(roleExtension, roleValue(role)),
+    ...(currency ? [extension(currencyExtension, currencyValue(currency))] : []),
     ...(replacedKeys.length > 0
-      ? [new x509.Extension(replacedKeysExtension, false, derOctets(fromHex(replacedKeys.join(''))))]
+      ? [extension(replacedKeysExtension, derOf(octets(fromHex(replacedKeys.join('')))))]
       : []),
-  ]
+  )
 }
 
 interface Creation extends Validity {
@@ -125,27 +150,23 @@ interface Creation extends Validity {
   readonly serialNumber?: string
 }
 
-async function create(creation: Creation): Promise<Certificate> {
+function create(creation: Creation): Certificate {
   const { name, role, publicKey, issuerName, issuerKey } = creation
   if (!isName(name)) refuse(`one for '${name}', which is no name`)
   const notBefore = Math.floor(creation.notBefore / 1000) * 1000
   const notAfter = Math.floor(creation.notAfter / 1000) * 1000
   if (!(notBefore >= 0 && notBefore <= notAfter && notAfter < Date.UTC(10_000, 0)))
     refuse('one that ends before it begins, or beyond the year 9999')
-  const parameters = {
-    serialNumber: creation.serialNumber ?? randomSerial(),
-    subject: subjectOf(name, role),
-    issuer: subjectOf(issuerName ?? name, 'authority'),
-    notBefore: new Date(notBefore),
-    notAfter: new Date(notAfter),
-    publicKey: new x509.PublicKey(new Uint8Array(spkiOf(publicKey))),
-    extensions: extensionsOf(creation),
-    signingAlgorithm: { name: 'Ed25519' },
-  }
-  // Ed25519 signs the certificate's content, which the library exposes only in a finished certificate. So build one
-  // with a blank signature, and fill that in. Our own keys sign, so no second handle to a key exists.
-  const draft = await x509.X509CertificateGenerator.create({ ...parameters, signature: new Uint8Array(signatureBytes) })
-  const der = new Uint8Array(draft.rawData)
-  der.set(signUntagged(splitCertificate(der).tbs, issuerKey), der.length - signatureBytes)
-  return parseCertificate(der)
+  const signed = sequence(
+    // Version 3 has the number 2.
+    new asn1.Constructed({ ...tagged(0), value: [new asn1.Integer({ value: 2 })] }),
+    asn1.Integer.fromBigInt(`0x${creation.serialNumber ?? randomSerial()}`),
+    ed25519,
+    distinguishedName(issuerName ?? name, 'authority'),
+    sequence(time(notBefore), time(notAfter)),
+    distinguishedName(name, role),
+    asn1.fromBER(spkiOf(publicKey)).result,
+    new asn1.Constructed({ ...tagged(3), value: [extensionsOf(creation)] }),
+  )
+  return parseCertificate(derOf(sequence(signed, ed25519, bits(signUntagged(derOf(signed), issuerKey)))))
 }

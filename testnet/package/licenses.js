@@ -9,7 +9,7 @@ const read = (...file) => fs.readFileSync(path.resolve(root, ...file), 'utf8').t
 const standardTerms = {
   MIT: () => /Permission is hereby granted.*/s.exec(read('LICENSE'))[0],
   ISC: () => /Permission to use.*/s.exec(read('node_modules/yaml/LICENSE'))[0],
-  'Apache-2.0': () => /.*END OF TERMS AND CONDITIONS/s.exec(read('node_modules/reflect-metadata/LICENSE'))[0],
+  'Apache-2.0': () => /.*END OF TERMS AND CONDITIONS/s.exec(read('node_modules/@prometheus-io/client/LICENSE'))[0],
 }
 
 /** Returns the paragraphs of a library's entry. Throws if it has no license file, and its license is not among the above. */
