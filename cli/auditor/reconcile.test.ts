@@ -12,7 +12,8 @@ import { identify, openAccount, revoke } from '../../node/testing/parties/bank.t
 import { userKey } from '../../node/testing/parties/homes.ts'
 import { PartyWorld } from '../../node/testing/parties/party-world.ts'
 import { until } from '../../node/testing/waiting.ts'
-import { toHex } from '../../proto/bytes.ts'
+import { fromHex, toHex } from '../../proto/bytes.ts'
+import { sha256Hex } from '../../proto/crypto/hash.ts'
 import { createAmount } from '../../proto/money.ts'
 import type { Membership } from '../../proto/records.ts'
 import { withBank } from '../bank/lazy.ts'
@@ -253,4 +254,22 @@ it('an audit finds every order to the bank that is made while it reads', async (
   const { checks, settlements, redemptions } = await auditBooks(auditor)
   expect(checks.filter(({ holds }) => !holds)).toEqual([])
   expect([...settlements, ...redemptions].map(({ state }) => state)).toEqual(['open', 'open', 'open'])
+})
+
+it('an audit finds a payment or a certificate that the store has lost since the last audit', async () => {
+  world = await PartyWorld.start()
+  const auditor = await world.auditor(10)
+  await world.till('kiosk')
+  const wallet = await world.wallet('alice', 4)
+  await wallet.withdraw(4)
+  for (const price of [1n, 2n]) await wallet.pay({ vendor: 'kiosk', item: 'newspaper', price })
+  const { payload } = (await auditBooks(auditor)).settlements[1]!
+  const { database, payments } = auditor.context.store
+  const lose = (prefix: number, key: string) =>
+    database.write([{ type: 'delete', key: Uint8Array.of(prefix, ...fromHex(key)) }])
+  const vendor = sha256Hex(payments.presented(payload)!.vendorCertificate)
+  await lose(0x26, payload)
+  expect((await auditBooks(auditor)).checks.flatMap(({ faults }) => faults)).toEqual([`payment ${payload} is not kept`])
+  await lose(0xe0, vendor)
+  await expect(auditBooks(auditor)).rejects.toThrow(`certificate ${vendor} is missing`)
 })
