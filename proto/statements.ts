@@ -145,28 +145,43 @@ function readStatement(content: Uint8Array): Statement {
   return statement
 }
 
-function readBody(tag: number, heading: Heading, reader: Reader): Statement {
+/** Names the heading's fields one by one, because V8 is slow to spread an object after another field. */
+function readBody(tag: number, { network, signer, payload, time }: Heading, reader: Reader): Statement {
   switch (tag) {
     case kinds.presentation: {
       const auditor = reader.text(textBytesMax)
-      return { kind: 'presentation', ...heading, auditor, holderSignature: reader.fixed(signatureBytes) }
+      return {
+        kind: 'presentation',
+        network,
+        signer,
+        payload,
+        time,
+        auditor,
+        holderSignature: reader.fixed(signatureBytes),
+      }
     }
     case kinds.authorization:
       return {
         kind: 'authorization',
-        ...heading,
+        network,
+        signer,
+        payload,
+        time,
         answer: answerOf(reader.u8()),
         reason: reader.text(textBytesMax),
         block: reader.u64(),
       }
     case kinds.receipt: {
       const outcome = reader.boolean() ? 'delivered' : 'refused'
-      return { kind: 'receipt', ...heading, outcome, item: reader.text(textBytesMax) }
+      return { kind: 'receipt', network, signer, payload, time, outcome, item: reader.text(textBytesMax) }
     }
     case kinds.transfer:
       return {
         kind: 'transfer',
-        ...heading,
+        network,
+        signer,
+        payload,
+        time,
         bank: reader.text(textBytesMax),
         payee: reader.fixed(32),
         amount: reader.amount(limits.amount),

@@ -56,11 +56,12 @@ export function putPacked(key: Uint8Array, row: Uint8Array): Put {
 export function unpack(key: Uint8Array, row: Uint8Array): Uint8Array {
   if (row[0] !== tag) return row
   try {
-    return new Uint8Array(
+    const plain =
       row[1] === tag
         ? lz4.uncompressSync(row.subarray(2), dictionaries.lz4(key))
-        : inflateRawSync(row.subarray(1), { chunkSize: 4_096, dictionary: dictionaries.deflate(key) }),
-    )
+        : inflateRawSync(row.subarray(1), { chunkSize: 4_096, dictionary: dictionaries.deflate(key) })
+    // A view, because a copy would need an allocation outside V8's heap.
+    return new Uint8Array(plain.buffer, plain.byteOffset, plain.length)
   } catch (cause) {
     throw new CorruptionError(`store is damaged: the value of key ${toHex(key)} cannot be unpacked`, { cause })
   }

@@ -45,9 +45,9 @@ export async function statementOf(
     const { number, time, kind, reference, postings } = entry
     const { amount, balance } = postings.find(posting => posting.account === account)!
     const order = orderOf(accounts, entry)
-    const bookedAt = accounts.isRebooked(entry) ? { bookedAt: accounts.bookedAt(entry) } : {}
-    const row = { entry: number, time, kind, reference, amount, balance, ...bookedAt }
-    if (rows.push({ ...row, ...(order && { payee: toHex(order.payee) }) }) === statementRowsMax) break
+    const bookedAt = accounts.firstBookedAt(entry)
+    const optional = { ...(bookedAt !== undefined && { bookedAt }), ...(order && { payee: toHex(order.payee) }) }
+    if (rows.push({ entry: number, time, kind, reference, amount, balance, ...optional }) === statementRowsMax) break
   }
   return rows
 }
