@@ -18,7 +18,7 @@ import {
   subjectKeyIdentifier,
 } from './certificates.ts'
 import { sha256 } from './crypto/hash.ts'
-import { type SigningKey, signUntagged, spkiOf } from './crypto/keys.ts'
+import { type SigningKey, signUntagged } from './crypto/keys.ts'
 import { MupibError } from './errors.ts'
 import type { Currency } from './money.ts'
 import { isName, type Role } from './records.ts'
@@ -165,7 +165,7 @@ function create(creation: Creation): Certificate {
     distinguishedName(issuerName ?? name, 'authority'),
     sequence(time(notBefore), time(notAfter)),
     distinguishedName(name, role),
-    asn1.fromBER(spkiOf(publicKey)).result,
+    sequence(ed25519, bits(publicKey)),
     new asn1.Constructed({ ...tagged(3), value: [extensionsOf(creation)] }),
   )
   return parseCertificate(derOf(sequence(signed, ed25519, bits(signUntagged(derOf(signed), issuerKey)))))

@@ -8,7 +8,7 @@ import { bytesOfHex, concatBytes, toHex } from '../bytes.ts'
 import { keyOf } from '../testing/fixtures.ts'
 import { importOutsideNode } from '../testing/outside-node.ts'
 import { type Domain, domainPrefix, domains } from './hash.ts'
-import { publicKeyOfSpki, sign, signingKeyFromSeed, signUntagged, spkiOf, verify, verifyUntagged } from './keys.ts'
+import { publicKeyOfSpki, sign, signingKeyFromSeed, signUntagged, verify, verifyUntagged } from './keys.ts'
 import { publicKeyFault } from './public-key.ts'
 
 const { verify: verifyOutside } = await importOutsideNode(() => import('./keys.ts'))
@@ -221,8 +221,9 @@ describe('keys that must not be registered', () => {
 })
 
 it('reads only Ed25519 keys from SubjectPublicKeyInfo', () => {
-  const { publicKey } = keyOf('a')
-  expect(publicKeyOfSpki(spkiOf(publicKey))).toEqual(publicKey)
+  const { publicKey } = crypto.generateKeyPairSync('ed25519')
+  const read = publicKeyOfSpki(publicKey.export({ format: 'der', type: 'spki' }))
+  expect(read.toBase64({ alphabet: 'base64url', omitPadding: true })).toBe(publicKey.export({ format: 'jwk' }).x)
   const { publicKey: other } = crypto.generateKeyPairSync('x25519')
   const spki = new Uint8Array(other.export({ format: 'der', type: 'spki' }))
   expect(() => publicKeyOfSpki(spki)).toThrow(expect.objectContaining({ code: 'bad_key' }))

@@ -1,7 +1,7 @@
 // Ed25519 (RFC 8032) through libsodium. Nodes must agree on signatures, so this is the only verifier on every path
 // where they do. A browser verifies with the same answers, and signs nothing.
 
-import { bytesEqual, bytesOfHex, concatBriefly, concatBytes } from '../bytes.ts'
+import { bytesEqual, bytesOfHex, concatBriefly } from '../bytes.ts'
 import { MupibError } from '../errors.ts'
 import { type Domain, domainPrefix } from './hash.ts'
 import { verifyPortably } from './portable-signature.ts'
@@ -47,12 +47,6 @@ export function agreedSecret(own: SigningKey, publicKey: Uint8Array): Uint8Array
   requireSodium().crypto_sign_ed25519_pk_to_curve25519(point, publicKey)
   requireSodium().crypto_scalarmult(secret, scalar, point)
   return secret
-}
-
-/** Encodes a public key as SubjectPublicKeyInfo (RFC 8410). */
-export function spkiOf(publicKey: Uint8Array): Uint8Array {
-  if (publicKey.length !== publicKeyBytes) throw new MupibError('bad_key', 'an Ed25519 public key is 32 bytes')
-  return concatBytes(spkiHeader, publicKey)
 }
 
 /** Extracts the public key from a SubjectPublicKeyInfo; throws `bad_key` if it is not Ed25519. */
