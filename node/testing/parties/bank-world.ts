@@ -92,7 +92,7 @@ export class BankWorld {
     await this.serveBank()
   }
 
-  /** Revocation, new key and `bank serve --recover`, as in docs/operating/troubleshooting.md. */
+  /** Revocation, new key and `bank serve --recover`, as in docs/operating/stolen-keys.md. */
   async replaceBankKey(keyName = 'next key', spending = true): Promise<void> {
     const { dir, fingerprint } = this.bank.home
     const { certificate } = await identify(this.net, 'bank', 'bank', keyOf(keyName))

@@ -86,7 +86,7 @@ export async function drainChannels(
   { each, lasts, window }: ChannelRates,
 ): Promise<boolean> {
   const clients = clientsOf(supervisor)
-  // After a theft, users must recheck their draft channels (docs/operating/troubleshooting.md). A client does that at startup.
+  // After a theft, users must recheck their draft channels. A client does that at startup.
   const deceived = clients.filter(({ name }) =>
     recorder.history.some(event => event.type === 'lie' && event.to === name),
   )

@@ -66,7 +66,7 @@ export async function finishStoreChecks(context: FaultContext): Promise<void> {
     let told = await status()
     for (; told?.isStoreChecked === false && performance.now() < endsAt; told = await status()) await pause(againMs)
     // An auditor trusts nothing signed with its revoked key, so it may never notice the old store. Its operator must
-    // start the recovery (docs/operating/troubleshooting.md).
+    // start the recovery (docs/operating/stolen-keys.md).
     const isBlind =
       supervisor.unrecovered.has(name) &&
       recorder.history.some(event => event.type === 'revoked' && event.party === name)

@@ -1,4 +1,4 @@
-// Faults that change certificates under load, following the steps of docs/operating/troubleshooting.md.
+// Faults that change certificates under load, following the steps of docs/operating/membership.md.
 
 import * as fs from 'node:fs'
 import * as path from 'node:path'
@@ -115,7 +115,7 @@ export const admit: Begin<'admit'> = async (context, { member }) => {
   return { nodes: [member], text: `${member} admitted with a new key`, end: nothingToEnd }
 }
 
-/** Admits an auditor by the steps of docs/operating/troubleshooting.md, and then adds a user of that auditor. */
+/** Admits an auditor by the steps of docs/operating/membership.md, and then adds a user of that auditor. */
 export const join: Begin<'join'> = async (context, { member }) => {
   const { supervisor, purchases } = context
   decide(context, member, 'admission', async asking => {

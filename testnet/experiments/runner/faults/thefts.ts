@@ -1,4 +1,4 @@
-// A thief has the key of a bank or an auditor. Then operators and users follow docs/operating/troubleshooting.md.
+// A thief has the key of a bank or an auditor. Then operators and users follow docs/operating/stolen-keys.md.
 
 import type { FrozenTransfer } from '../../../../node/auditor/recovery/frozen-transfers.ts'
 import { sumOf } from '../../../../node/auditor/reports/audit.ts'
