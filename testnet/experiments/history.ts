@@ -144,13 +144,19 @@ export type Seen =
     }
   /** At the end of all faults: the `messages` and `bytes` between validators since the first payment, by kind of message. */
   | { readonly type: 'traffic'; readonly sent: Traffic }
-  /** A vote of a node, as another one holds it. */
+  /**
+   * A validator signed a vote or a proposal. Consensus alone records every one, also those of adversaries, once: when its
+   * signer first tries to send it. Other runs record only the Notarize and Nullify votes that another validator shows
+   * in a sample of its `/status`.
+   */
   | {
       readonly type: 'signed'
       readonly node: string
       readonly view: number
-      readonly kind: 'notarize' | 'nullify'
+      readonly kind: 'proposal' | 'notarize' | 'nullify' | 'finalize'
+      /** Of the block; empty for a Nullify. */
       readonly digest: string
+      /** The result of executing the block; empty for a Nullify or a proposal. */
       readonly outcome: string
     }
   /** The first honest validator that gave up on a view at once, because of its leader. The view may succeed all the same. */

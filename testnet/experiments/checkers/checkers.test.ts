@@ -218,6 +218,16 @@ const spoiled: readonly (readonly [InvariantId, string, Spoil])[] = [
     'two outcomes for one block',
     history => add(19_500, vote('v1', 999, 'notarize', 'aa', 'cc'))(add(19_400, vote('v1', 999, 'notarize'))(history)),
   ],
+  [
+    'I7',
+    'Finalize after Nullify',
+    history => add(19_500, vote('v1', 999, 'finalize'))(add(19_400, vote('v1', 999, 'nullify', '', ''))(history)),
+  ],
+  [
+    'I7',
+    'Nullify after Finalize',
+    history => add(19_500, vote('v1', 999, 'nullify', '', ''))(add(19_400, vote('v1', 999, 'finalize'))(history)),
+  ],
   ['I7', 'evidence against an honest node', add(19_000, { type: 'accused', node: 'v1', by: 'v2' })],
   [
     'I7',

@@ -18,7 +18,7 @@ export const invariants = {
   ],
   I7: [
     'no honest key signs two conflicting votes, whatever its validator has lost',
-    'The votes in `/status` every 500 ms, and the evidence that validators hold against each other. A validator with a wiped or old store must be suspended until it has rejoined.',
+    'The votes in `/status` every 500 ms (on consensus alone, every vote and proposal), and the evidence that validators hold against each other. A validator with a wiped or old store must be suspended until it has rejoined.',
   ],
   I8: [
     'whatever is final had an entitled signer, and nobody deals with a revoked user or vendor',

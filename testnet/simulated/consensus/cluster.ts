@@ -250,13 +250,12 @@ export class Cluster implements Processes {
       const block = { height, view, digest, parent, stateRoot, verdictRoot, time, records, verdicts: noVerdicts }
       this.#recorder.see({ type: 'final', node, ...block })
       if (this.isHonest(node)) this.onFinal(records)
-    } else if (!this.isHonest(node)) return
-    else if (observed.type === 'accuses') {
+    } else if (observed.type === 'votes' || observed.type === 'proposes') {
+      const signed = signedOf(observed)
+      this.#once(`${node} ${Object.values(signed).join(' ')}`, { type: 'signed', node, ...signed })
+    } else if (observed.type === 'accuses' && this.isHonest(node)) {
       const accused = nameAt(observed.validator)
       this.#once(`${node} accuses ${accused}`, { type: 'accused', node: accused, by: node })
-    } else if (observed.type === 'votes' && observed.vote.kind !== 'finalize') {
-      const { view, kind, digest, outcome } = observed.vote
-      this.#recorder.see({ type: 'signed', node, view, kind, digest, outcome })
     }
   }
 
@@ -294,4 +293,15 @@ export class Cluster implements Processes {
     else
       this.#once(`${node} failed`, { type: 'bug', node, text: error instanceof Error ? error.message : String(error) })
   }
+}
+
+type Signed = Omit<Extract<Seen, { type: 'signed' }>, 'type' | 'node'>
+
+function signedOf(observed: Extract<Observed, { type: 'votes' | 'proposes' }>): Signed {
+  if (observed.type === 'proposes') {
+    const { digest, header } = observed.proposal.block
+    return { view: header.view, kind: 'proposal', digest, outcome: '' }
+  }
+  const { view, kind, digest, outcome } = observed.vote
+  return kind === 'nullify' ? { view, kind, digest: '', outcome: '' } : { view, kind, digest, outcome }
 }
