@@ -426,6 +426,8 @@ export type Seen =
       readonly text: string
       /** Set if the process only detected that this rule is broken, which some experiments expect. */
       readonly shows?: InvariantId
+      /** With `shows`: the view in which the rule is broken, if that is known. */
+      readonly view?: number | undefined
     }
 
 /**

@@ -133,7 +133,7 @@ export interface DiagramStep {
   readonly text: string
   /** The sender has signed another message that conflicts with this one. */
   readonly isEvidence: boolean
-  /** The receivers, each with the time of arrival; undefined if the message was lost. */
+  /** The receivers, each with the time of arrival; undefined if the message was lost. Empty if the sender had no link. */
   readonly to: readonly { readonly node: string; readonly atMs: number | undefined }[]
 }
 

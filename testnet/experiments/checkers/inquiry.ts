@@ -57,6 +57,14 @@ export function* eventsOf<Type extends Seen['type']>(run: Run, type: Type): Gene
   for (const event of run.history) if (event.type === type) yield event as EventOf<Type>
 }
 
+/** Returns a checker's finding, or a broken one if the checker missed a violation that was detected inside a validator. */
+export function withDetected(run: Run, finding: Finding): Finding {
+  const bug = eventsOf(run, 'bug').find(({ shows }) => shows === finding.invariant)
+  if (!bug || finding.verdict === 'broken') return finding
+  const place = { nodes: [bug.node], views: bug.view === undefined ? [] : [bug.view] }
+  return { ...finding, verdict: 'broken', evidence: [`at ${bug.node}: ${bug.text}`], place }
+}
+
 /** Returns the validators that are not adversaries. */
 export const honestOf = ({ validators, adversaries }: Run): string[] =>
   validators.filter(name => !adversaries.includes(name))

@@ -85,7 +85,7 @@ function rowsOf(diagram: ViolationDiagram): string[] {
       to.length > 3
         ? `${to.length} others`
         : diagram.lanes.flatMap(({ name }) => (to.some(({ node }) => node === name) ? name : [])).join(' ')
-    const words = kind === 'final' ? `${node} ${text}` : `${node} → ${receivers}: ${text}`
+    const words = kind === 'final' ? `${node} ${text}` : `${node} → ${receivers || 'nobody'}: ${text}`
     return [
       ...arrows,
       kind === 'final' ? diamond(x, y, colour) : `<circle cx="${x}" cy="${y}" r="2.5" fill="var(--${colour})"/>`,

@@ -41,6 +41,42 @@ test('an accusation is shown in the view of its evidence, which a vote in the na
   ])
 })
 
+const signed = (node, view, kind, digest) => ({ type: 'signed', at: 10 * view, node, view, kind, digest, outcome: '' })
+const twice = node => ['a', 'b'].map(digest => signed(node, 4, 'finalize', digest))
+const evidenceOf = ({ steps }) =>
+  steps.filter(({ isEvidence }) => isEvidence).map(({ text, to }) => [text, ...to.map(({ node }) => node)])
+
+test('an accusation is shown at the conflict of the accused, even if its accuser has an earlier one', () => {
+  const conflictOf = (from, view) => ['a', 'b'].map(digest => vote(from, 'v3', view, 'notarize', digest))
+  expect(diagramOf(runOf(accused), [...conflictOf('v1', 2), ...conflictOf('v2', 7)]).views).toEqual([7])
+})
+
+test('a conflicting vote is shown even if its signer had no link to send it on', () => {
+  const diagram = diagramOf(runOf(twice('v2')), [vote('v2', 'v1', 4, 'finalize', 'a')])
+  expect(evidenceOf(diagram)).toEqual([['finalize vote a', 'v1'], ['finalize vote b']])
+  expect(drawDiagram(diagram)).toContain('v2 → nobody: finalize vote b')
+})
+
+test('a large network keeps a receiver of each conflicting vote', () => {
+  const messages = [vote('v20', 'v30', 4, 'finalize', 'a'), vote('v20', 'v31', 4, 'finalize', 'b')]
+  expect(evidenceOf(diagramOf(runOf(twice('v20'), 31), messages))).toEqual([
+    ['finalize vote a', 'v30'],
+    ['finalize vote b', 'v31'],
+  ])
+})
+
+test('a view with too many steps keeps the conflicting votes, although they come last', () => {
+  const flood = Array.from({ length: 130 }, (_, at) => vote('v4', 'v1', 4, 'notarize', String(at)))
+  const messages = [...flood, vote('v2', 'v1', 4, 'finalize', 'a'), vote('v2', 'v3', 4, 'finalize', 'b')]
+  const diagram = diagramOf({ ...runOf(twice('v2')), adversaries: ['v4'] }, messages)
+  expect(diagram.steps.filter(({ node }) => node === 'v2')).toHaveLength(2)
+})
+
+test('conflicting votes are shown rather than the split that follows from them', () => {
+  const diagram = diagramOf(runOf([...twice('v2'), final('v1', 8, 'a'), final('v3', 9, 'b')]), [])
+  expect(diagram).toMatchObject({ invariant: 'I7', views: [4] })
+})
+
 const healed = [
   { type: 'phase', phase: 'healed', at: 50 },
   { type: 'phase', phase: 'ends', at: 90_000 },

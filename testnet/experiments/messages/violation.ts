@@ -8,18 +8,18 @@ import { epochOfView, firstViewOf } from '../../../proto/views.ts'
 import { agreement } from '../checkers/agreement.ts'
 import { epochsFollow } from '../checkers/epochs.ts'
 import { recoversAfterHealing } from '../checkers/healing.ts'
-import { brief, eventsOf, honestFinals } from '../checkers/inquiry.ts'
+import { brief, eventsOf, honestFinals, withDetected } from '../checkers/inquiry.ts'
 import { equalStateRoots } from '../checkers/stores.ts'
 import { votesOnce } from '../checkers/votes.ts'
 import type { Finding, Run } from '../history.ts'
 import type { DiagramStep, ViolationDiagram } from '../report.ts'
 import { type Content, copyKey, type Delivery, kindText } from './messages.ts'
 
-/** I1, I7, I5, I15 and I9. If several are broken, the first of these is drawn, because it explains the others. */
-const consensusCheckers = [agreement, votesOnce, equalStateRoots, epochsFollow, recoversAfterHealing]
+/** I7, I1, I5, I15 and I9. If several are broken, the first of these is drawn, because it explains the others. */
+const consensusCheckers = [votesOnce, agreement, equalStateRoots, epochsFollow, recoversAfterHealing]
 
 export const consensusViolation = (run: Run): Finding | undefined =>
-  consensusCheckers.map(checker => checker(run)).find(({ verdict }) => verdict === 'broken')
+  consensusCheckers.map(checker => withDetected(run, checker(run))).find(({ verdict }) => verdict === 'broken')
 
 /** More would not be legible. */
 const lanesMax = 10
@@ -39,6 +39,19 @@ function consensusMessages(run: Run, deliveries: readonly Delivery[]): Message[]
     const signer = validators[content.signer ?? leaderOf(content.view, validators.length)]
     return { ...delivery, content, signer: delivery.kind === 'certificate' ? undefined : signer }
   })
+}
+
+/** Returns what validators signed while they had no link to send it on. Such a message goes from its signer to itself. */
+function unsentMessages(run: Run, sent: readonly Message[]): Message[] {
+  const keyOf = ({ from, content }: Message): string =>
+    copyKey({ from, to: '', content: { ...content, signer: undefined } })
+  const keys = new Set(sent.filter(({ signer, from }) => signer === from).map(keyOf))
+  const signed = eventsOf(run, 'signed').map(({ at, node, view, kind, digest, outcome }): Message => {
+    const content = { view, ballot: kind === 'proposal' ? undefined : kind, digest, outcome, signer: undefined }
+    const route = { from: node, to: node, signer: node, sentAt: at, arrivedAt: undefined }
+    return { ...route, kind: content.ballot ? 'vote' : 'proposal', bytes: 0, content }
+  })
+  return [...signed.filter(message => !keys.has(keyOf(message)))]
 }
 
 /** Rule 9 of consensus, for two messages of one signer and view. */
@@ -63,7 +76,7 @@ function evidenceIn(messages: readonly Message[]): Set<Message> {
 function viewsOf(finding: Finding, messages: readonly Message[], evidence: ReadonlySet<Message>): number[] {
   const { views = [], nodes = [] } = finding.place ?? {}
   if (views.length > 0) return [...new Set(views)]
-  const first = messages.find(message => evidence.has(message) && nodes.includes(message.from)) ?? messages.at(-1)
+  const first = messages.find(message => evidence.has(message) && message.from === nodes[0]) ?? messages.at(-1)
   return first ? [first.content.view] : []
 }
 
@@ -86,7 +99,7 @@ function messageSteps(messages: readonly Message[], evidence: ReadonlySet<Messag
       isEvidence: evidence.has(message),
       to: [],
     }
-    steps.set(key, { ...step, to: [...step.to, { node: to, atMs: arrivedAt }] })
+    steps.set(key, to === from ? step : { ...step, to: [...step.to, { node: to, atMs: arrivedAt }] })
   }
   return [...steps.values()]
 }
@@ -107,18 +120,28 @@ export function viewText(view: number): string {
 export function diagramOf(run: Run, deliveries: readonly Delivery[]): ViolationDiagram | undefined {
   const finding = consensusViolation(run)
   if (!finding) return undefined
-  const messages = consensusMessages(run, deliveries)
+  const sent = consensusMessages(run, deliveries)
+  const messages = [...sent, ...unsentMessages(run, sent)]
   const evidence = evidenceIn(messages)
   const views = viewsOf(finding, messages, evidence)
   const distance = (view: number): number => Math.min(...views.map(own => Math.abs(own - view)))
   const near = messages.filter(({ content }) => distance(content.view) <= 1)
+  const involved = finding.place?.nodes ?? []
+  // The conflict that breaks the rule must not be cut: one receiver of each of its messages gets a lane, and its steps
+  // rank first.
+  const isCause = (node: string, view: number): boolean => involved.includes(node) && views.includes(view)
+  const causes = near.filter(message => evidence.has(message) && isCause(message.from, message.content.view))
+  const receivers = [...Map.groupBy(causes, cause => copyKey({ ...cause, to: '' })).values()].map(
+    ([first]) => first!.to,
+  )
   const proposers = near.filter(({ kind }) => kind === 'proposal').map(({ from }) => from)
-  const wanted = new Set([...(finding.place?.nodes ?? []), ...proposers, ...run.adversaries, ...run.validators])
+  const wanted = new Set([...involved, ...receivers, ...proposers, ...run.adversaries, ...run.validators])
   const names = run.validators.filter(name => [...wanted].indexOf(name) < lanesMax)
   const shown = near.filter(({ from, to }) => names.includes(from) && names.includes(to))
   const finals = finalSteps(run).filter(({ node, view }) => names.includes(node) && distance(view) <= 1)
   const steps = [...messageSteps(shown, evidence), ...finals]
-  const rank = ({ view, kind }: DiagramStep): number => 2 * distance(view) + (kind === 'final' ? 0 : 1)
+  const rank = ({ node, view, kind, isEvidence }: DiagramStep): number =>
+    isEvidence && isCause(node, view) ? -1 : 2 * distance(view) + (kind === 'final' ? 0 : 1)
   const kept = new Set(steps.toSorted((a, b) => rank(a) - rank(b)).slice(0, stepsMax))
   const accusations = [...eventsOf(run, 'accused')]
   return {

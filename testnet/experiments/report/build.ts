@@ -6,7 +6,7 @@ import { sinceDueMs } from '../../load/shopper.ts'
 import { environment } from '../../shared/environment.ts'
 import { recoveryOf } from '../checkers/healing.ts'
 import { check, sameTrace } from '../checkers/index.ts'
-import { type EventOf, endOf, eventsOf, firstFinals, phaseAt, unexcusedIn } from '../checkers/inquiry.ts'
+import { type EventOf, endOf, eventsOf, firstFinals, phaseAt, unexcusedIn, withDetected } from '../checkers/inquiry.ts'
 import { factsOf } from '../checkers/own.ts'
 import type { EngineRun } from '../engine.ts'
 import { hasSizeZero } from '../file/effects.ts'
@@ -63,11 +63,7 @@ function trustFiguresOf(manifest: Manifest, run: EngineRun): TrustFigures | unde
 
 /** Returns the findings in the order of the rules, including the comparison of traces (I13) and what validators detected. */
 function findingsOf(run: EngineRun): Finding[] {
-  const findings = check(run).map((finding): Finding => {
-    const shown = [...eventsOf(run, 'bug')].find(({ shows }) => shows === finding.invariant)
-    if (!shown || finding.verdict === 'broken') return finding
-    return { ...finding, verdict: 'broken', evidence: [`at ${shown.node}: ${shown.text}`] }
-  })
+  const findings = check(run).map(finding => withDetected(run, finding))
   findings.splice(
     findings.findIndex(({ invariant }) => invariant === 'I15'),
     0,

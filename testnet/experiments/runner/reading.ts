@@ -440,7 +440,8 @@ function readLogs({ supervisor, recorder, adversaries }: RealRun): void {
         (level === fatal && (event === 'outcome_differs' || event === 'split'))
       if (!isBug) continue
       const text = `${msg ?? ''} ${(error ?? err)?.message ?? event ?? ''}`.trim()
-      recorder.see({ type: 'bug', node: name, text, ...(event === 'split' && { shows: 'I1' }) })
+      const { view } = line as { view?: number }
+      recorder.see({ type: 'bug', node: name, text, ...(event === 'split' && { shows: 'I1', view }) })
     }
   }
 }

@@ -265,7 +265,8 @@ export class Cluster implements Processes {
     const observation = { at: this.#scheduler.now, node: position, ...observed }
     for (const { name, observe } of this.#invariants) {
       const text = observe(observation)?.replaceAll(/\bn(\d+)\b/g, (_, at) => nameAt(Number(at)))
-      if (text) this.#once(name, { type: 'bug', node: nameAt(position), text, shows: name as InvariantId })
+      const shows = name as InvariantId
+      if (text) this.#once(name, { type: 'bug', node: nameAt(position), text, shows, view: viewOf(observed) })
     }
   }
 
@@ -277,9 +278,10 @@ export class Cluster implements Processes {
     else if (event.type === 'skipped') {
       const { view, leader, reason } = event
       this.#once(`skipped ${view}`, { type: 'skipped', node, view, leader: nameAt(leader), reason })
-    } else if (event.type === 'split')
-      this.#recorder.see({ type: 'bug', node, text: 'a finalization contradicts its final chain', shows: 'I1' })
-    else if (event.type === 'outcomeDiffers')
+    } else if (event.type === 'split') {
+      const text = 'a finalization contradicts its final chain'
+      this.#recorder.see({ type: 'bug', node, text, shows: 'I1', view: event.certificate.view })
+    } else if (event.type === 'outcomeDiffers')
       this.#recorder.see({ type: 'bug', node, text: 'a certified block has another outcome here' })
   }
 
@@ -304,4 +306,11 @@ function signedOf(observed: Extract<Observed, { type: 'votes' | 'proposes' }>): 
   }
   const { view, kind, digest, outcome } = observed.vote
   return kind === 'nullify' ? { view, kind, digest: '', outcome: '' } : { view, kind, digest, outcome }
+}
+
+/** Returns the view that an observation is about, if it names one. */
+function viewOf(observed: Observed): number | undefined {
+  if (observed.type === 'votes' || observed.type === 'proposes') return signedOf(observed).view
+  if (observed.type === 'finalizes') return observed.final.block.header.view
+  return observed.type === 'reports' && observed.event.type === 'suspended' ? observed.event.view : undefined
 }

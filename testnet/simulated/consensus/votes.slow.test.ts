@@ -67,3 +67,12 @@ test.for([
   expect(report.reasons).toEqual([expect.stringMatching(/^I7 is broken .*: v2 in view 5/)])
   expect(evidenceOf(report.diagram)).toEqual(['I7', 'v2 to v1,v3', 'v2 to v4'])
 })
+
+test('a validator that has lost votes from its store is drawn in the view of those votes', async () => {
+  const faults = [{ at: '100ms', for: '100ms', kill: { nodes: ['v1', 'v2'] } }]
+  const { report, history } = await run({ variant: fixture('forgetful') }, { faults })
+  const { invariant, text, views, steps } = report.diagram
+  const [, node, view] = text.match(/(v\d) lost votes of view (\d+)/)
+  expect([conflictsIn(history), invariant, views]).toEqual([[], 'I7', [Number(view)]])
+  expect(steps).toContainEqual(expect.objectContaining({ node, kind: 'vote', view: views[0] }))
+})
