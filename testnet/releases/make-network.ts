@@ -48,7 +48,7 @@ async function pack(folder: string, archive: string, localPaths: readonly string
     const named = localPaths.find(local => fs.readFileSync(file).includes(local))
     if (named) throw new MupibError('refused', `${path.relative(folder, file)} names ${named}, a path of this machine`)
   }
-  await runTool(folder, 'tar', '--owner=0', '--group=0', '--numeric-owner', '-czf', archive, ...fs.readdirSync(folder))
+  await runTool(folder, 'tar', '--owner=0', '--group=0', '--numeric-owner', '-cJf', archive, ...fs.readdirSync(folder))
   const { size } = fs.statSync(archive)
   if (size >= archiveBytesMax) throw new MupibError('refused', `the archive would take ${size} bytes`)
 }

@@ -13,7 +13,7 @@ import { archiveOf, runTool } from './stored-network.ts'
 
 it('I14: executes the chain that 7235c2e stored, and gets the same roots in every block', async () => {
   const { folder, remove } = await openScratch('release')
-  await runTool(folder, 'tar', '-xzf', archiveOf('7235c2e'))
+  await runTool(folder, 'tar', '-xf', archiveOf('7235c2e'))
   const genesis = readGenesis(path.join(folder, '.mupib/genesis.json'))
   const { chain, database, tip } = await openHome(path.join(folder, '.mupib/validators/v1/store'), genesis)
   onTestFinished(() => database.close().finally(remove))

@@ -56,7 +56,7 @@ const makePrunable = (files: NetworkFiles): Promise<void> =>
 it('copies a store of 7235c2e whole, and prunes it after a charter', async () => {
   const { folder, remove } = await openScratch('release')
   onTestFinished(remove)
-  await runTool(folder, 'tar', '-xzf', archiveOf('7235c2e'))
+  await runTool(folder, 'tar', '-xf', archiveOf('7235c2e'))
   const files = openNetwork(path.join(folder, '.mupib'))
   const [old, restored] = files.validators as [Actor, Actor]
   const before = await contentsOf(files, old)

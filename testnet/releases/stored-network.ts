@@ -9,16 +9,18 @@ import { programFile, runToEnd } from '../shared/run-program.ts'
 import { type Answer, CommandLine } from './command-line.ts'
 
 const archives = fileURLToPath(new URL('networks', import.meta.url))
-const ending = '.tar.gz'
 
-export const archiveOf = (release: string): string => path.join(archives, release + ending)
+/** New archives are packed with xz, which finds what the validators' stores share and so needs a third of gzip's space. */
+export function archiveOf(release: string): string {
+  const gzipped = path.join(archives, `${release}.tar.gz`)
+  return fs.existsSync(gzipped) ? gzipped : path.join(archives, `${release}.tar.xz`)
+}
 
 /** Returns the short commits of all releases that have a stored network. */
 export const storedReleases = (): string[] =>
   fs
     .readdirSync(archives)
-    .filter(file => file.endsWith(ending))
-    .map(file => path.basename(file, ending))
+    .flatMap(file => /^(\w+)\.tar\.[gx]z$/.exec(file)?.[1] ?? [])
     .sort()
 
 /** The file in an archive that holds its `Stock`. */
@@ -57,7 +59,7 @@ export async function startStoredNetwork(
 ): Promise<StoredNetwork> {
   const { folder, remove } = await openScratch('release')
   try {
-    await runTool(folder, 'tar', '-xzf', archiveOf(release))
+    await runTool(folder, 'tar', '-xf', archiveOf(release))
     const stock = JSON.parse(fs.readFileSync(path.join(folder, stockFile), 'utf8')) as Stock
     const mupib = new CommandLine(programFile, folder)
     await prepare?.(mupib, stock)

@@ -11,7 +11,7 @@ const clockPreload = new URL('../../network/clock/preload.js', import.meta.url).
 
 export async function startPastNetwork(release: string, folder: string) {
   const scratch = await openScratch('release')
-  await runTool(scratch.folder, 'tar', '-xzf', archiveOf(release), folder)
+  await runTool(scratch.folder, 'tar', '-xf', archiveOf(release), folder)
   const mupib = new CommandLine(programFile, path.join(scratch.folder, folder))
   const stock = read(mupib, stockFile)
   write(mupib, 'clock.json', { offsetMs: Date.parse(stock.madeAt) - Date.now() })
