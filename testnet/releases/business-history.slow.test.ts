@@ -7,11 +7,11 @@ import { camtOf } from '../../cli/bank/wires/testing/statements.ts'
 import { eventually } from '../../node/testing/waiting.ts'
 import { businessFolder, buyQuote, quotePaywall } from './business-history.ts'
 import { read, withUpstream, write } from './history-parts.ts'
-import { storedReleases } from './stored-network.ts'
 import { lastingFields } from './testing/lasting-fields.ts'
 import { startPastNetwork } from './testing/past-network.ts'
+import { releasesAfter } from './testing/tested-releases.ts'
 
-const releases = storedReleases().filter(release => !['7235c2e', 'ebb2ebd'].includes(release))
+const releases = releasesAfter('7235c2e', 'ebb2ebd')
 
 describe.each(releases)('the members, statements and tabs of %s', release => {
   let [mupib, stock, close] = []

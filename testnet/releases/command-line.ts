@@ -1,6 +1,7 @@
 // Drives the command line of a checkout, today's or a release's, as a user's script would.
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
+import { open } from 'node:fs/promises'
 import { MupibError } from '../../proto/errors.ts'
 import { runToEnd } from '../shared/run-program.ts'
 
@@ -44,6 +45,16 @@ export class CommandLine {
     const answer = { command, output: JSON.parse(output || errors) as unknown }
     this.answers.push(answer)
     return answer.output
+  }
+
+  /** Runs a command whose output goes to a full disk, so that it does its work and cannot print the result. */
+  async loseResult(command: string): Promise<void> {
+    await using full = await open('/dev/full', 'w')
+    const child = spawn(process.execPath, [this.#program, ...command.split(' '), '--json', '--quiet'], {
+      cwd: this.folder,
+      stdio: ['ignore', full.fd, 'ignore'],
+    })
+    await once(child, 'close')
   }
 
   /** Runs a server for as long as `use` takes, which gets the first address that the server prints. */

@@ -8,10 +8,11 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'v
 import { openTill, openWallet, paywall } from '../../index.ts'
 import { PostgresServer, postgresPrograms } from '../postgres/server.ts'
 import { configOf, configure, read } from './history-parts.ts'
-import { runTool, startStoredNetwork, storedReleases } from './stored-network.ts'
+import { runTool, startStoredNetwork } from './stored-network.ts'
 import { lastingFields } from './testing/lasting-fields.ts'
+import { releasesAfter } from './testing/tested-releases.ts'
 
-describe.each(storedReleases().filter(release => release !== '7235c2e'))('the stored network of %s', release => {
+describe.each(releasesAfter('7235c2e'))('the stored network of %s', release => {
   let stored
   let postgres
   const checks = {}

@@ -12,6 +12,7 @@ import { write } from './history-parts.ts'
 import { officeFolder, playOfficeHistory } from './office-history.ts'
 import { overlapFolder, playOverlapHistory } from './overlap-history.ts'
 import { archiveOf, runTool, type Stock, stockFile } from './stored-network.ts'
+import { playUnfinishedHistory, unfinishedFolder } from './unfinished-history.ts'
 
 const archiveBytesMax = 1_500_000
 
@@ -78,6 +79,8 @@ async function makeNetwork(given: string): Promise<string> {
     write(overlap, stockFile, { commit, ...(await playOverlapHistory(overlap)) } satisfies Stock)
     const office = new CommandLine(program, path.join(folder, officeFolder))
     write(office, stockFile, { commit, ...(await playOfficeHistory(office)) } satisfies Stock)
+    const unfinished = new CommandLine(program, path.join(folder, unfinishedFolder))
+    write(unfinished, stockFile, { commit, ...(await playUnfinishedHistory(unfinished)) } satisfies Stock)
     const draft = path.join(scratch, path.basename(archive))
     await pack(folder, draft, [scratch, checkout])
     fs.copyFileSync(draft, archive)

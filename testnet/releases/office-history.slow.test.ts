@@ -5,11 +5,11 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { eventually } from '../../node/testing/waiting.ts'
 import { read } from './history-parts.ts'
 import { bankBackup, keptStatement, officeFolder } from './office-history.ts'
-import { storedReleases } from './stored-network.ts'
 import { lastingFields } from './testing/lasting-fields.ts'
 import { startPastNetwork } from './testing/past-network.ts'
+import { releasesAfter } from './testing/tested-releases.ts'
 
-const releases = storedReleases().filter(release => !['7235c2e', 'ebb2ebd', 'df65430', 'e5f6165'].includes(release))
+const releases = releasesAfter('7235c2e', 'ebb2ebd', 'df65430', 'e5f6165')
 
 describe.each(releases)('the notes, the acts of office and the block in flight of %s', release => {
   let past

@@ -5,11 +5,11 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { camtOf } from '../../cli/bank/wires/testing/statements.ts'
 import { write } from './history-parts.ts'
 import { missingStatement, overlapFolder } from './overlap-history.ts'
-import { storedReleases } from './stored-network.ts'
 import { lastingFields } from './testing/lasting-fields.ts'
 import { startPastNetwork } from './testing/past-network.ts'
+import { releasesAfter } from './testing/tested-releases.ts'
 
-const releases = storedReleases().filter(release => !['7235c2e', 'ebb2ebd', 'df65430'].includes(release))
+const releases = releasesAfter('7235c2e', 'ebb2ebd', 'df65430')
 
 describe.each(releases)('the overlaps, the gap and the correction of %s', release => {
   let past

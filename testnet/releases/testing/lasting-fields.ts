@@ -8,6 +8,11 @@ const dropped = ['ruling', 'session', 'standing', 'openSessions', 'transfers', '
 export function lastingFields(output: unknown): object {
   return JSON.parse(JSON.stringify(output), (key, value) => {
     if (prose.includes(key) || (dropped.includes(key) && typeof value !== 'number')) return undefined
+    // A token is unspent up to the newest block, so that height rises while the network runs.
+    if (value?.state === 'unspent') {
+      const { height: _rising, ...token } = value
+      return token
+    }
     // Earlier releases list the vendors in the auditor's books in no order.
     if (key === 'vendors' && value?.[0]?.due)
       return (value as { name: string }[]).sort((a, b) => a.name.localeCompare(b.name))
