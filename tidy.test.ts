@@ -267,7 +267,7 @@ describe('the labels of rules', () => {
   })
 
   it('stand for a rule wherever they are cited', () => {
-    const known = new Set([...defined, 'W0', 'G1', 'G2', 'LZ4'])
+    const known = new Set([...defined, 'W0', 'G1', 'G2', 'LZ4', 'Z3'])
     const prose = /^\s*(?:\/\/|\/?\*).*$|\b(?:it|test|describe)(?:\.\w+)*\(['"`].*$/gm
     const unknown = texts.flatMap(({ file, text }) => {
       const lines = file.endsWith('.md') ? [text] : text.match(prose)
