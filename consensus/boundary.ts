@@ -48,5 +48,5 @@ export function restoredAfter(core: Core, seal: FinalBlock): Restored {
   ]
   if (core.suspendedView !== undefined) journal.push({ type: 'suspended', view: core.suspendedView })
   if (core.split) journal.push({ type: 'split', certificate: core.split })
-  return { tip: seal, certificate: undefined, journal, rejoin: core.rejoin }
+  return { tip: seal, certificate: undefined, journal, rejoin: core.rejoin, anyway: core.anyway }
 }

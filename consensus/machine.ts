@@ -3,6 +3,7 @@
 import type { Block, QuorumCertificate } from '../proto/chain.ts'
 import type { Digest } from '../proto/crypto/hash.ts'
 import { certificatesFor, heldVotesOf, isBlockMissing, isWanted } from './queries.ts'
+import { viewToReport } from './rejoin.ts'
 import { type Core, createCore, step } from './simplex.ts'
 import type { CoreConfig, Effect, FinalBlock, HeldVotes, Input, Message, Restored } from './types.ts'
 
@@ -39,6 +40,8 @@ export interface Machine {
   /** False if a message would change nothing. */
   isWanted(message: Message, now: number): boolean
   heldVotes(validator: number): HeldVotes | undefined
+  /** What it tells a validator that rejoins: a view beyond which it has not voted. Without one, it tells nothing. */
+  reportView?(asker: number): number | undefined
   certificates(view: number): readonly QuorumCertificate[]
   /** True while this block is being fetched. */
   wantsBlock(digest: Digest): boolean
@@ -52,6 +55,7 @@ export const machineOf = (core: Core): Machine => ({
   step: (input, now) => step(core, input, now),
   isWanted: (message, now) => isWanted(core, message, now),
   heldVotes: validator => heldVotesOf(core, validator),
+  reportView: () => viewToReport(core),
   certificates: view => certificatesFor(core, view),
   wantsBlock: digest => isBlockMissing(core, digest),
   view: () => core.view,

@@ -246,7 +246,11 @@ describe('8c: votes that the WAL lacks suspend the node', () => {
   test('outlasts a restart, and the restart says so', () => {
     const lone = new Lone({ restored: { journal: [{ type: 'suspended', view: 1 }], tip: tipOf(two) } })
     expect(lone.core.signing).toBe('suspended')
-    expect(only(lone.log, 'report').map(({ event }) => event)).toContainEqual({ type: 'suspended', view: 1 })
+    expect(only(lone.log, 'report').map(({ event }) => event)).toContainEqual({
+      type: 'suspended',
+      view: 1,
+      mayRejoin: false,
+    })
   })
 
   test('what it has signed in the view of its tip does not', () => {
@@ -265,71 +269,6 @@ describe('8c: votes that the WAL lacks suspend the node', () => {
     const votes = held(1, vote(1, 'notarize', made!.block))
     for (const shown of [made, undefined])
       expect(lone.feed({ type: 'heldVotes', from: 2, held: { ...votes, proposal: shown } })).toEqual([])
-  })
-})
-
-describe('8d: rejoining', () => {
-  const suspended: WalEntry = { type: 'suspended', view: 2 }
-
-  test('after a finalization beyond the view, in later views only, and written down', () => {
-    const lone = new Lone({ validators: 7, restored: { journal: [suspended], rejoin: true } })
-    lone.propose(one)
-    lone.certificate('finalize', one)
-    lone.propose(two)
-    expect(votesIn([...lone.log, ...lone.certificate('finalize', two)])).toEqual([])
-    lone.propose(three)
-    const effects = lone.certificate('finalize', three)
-    expect(only(effects, 'persist').flatMap(({ entries }) => entries)).toContainEqual({ type: 'signFrom', view: 4 })
-    expect(votesIn(lone.propose(child(three, 4)))).toEqual(['notarize 4'])
-  })
-
-  test('while it catches up in pieces, not in views that are decided beyond its tip', () => {
-    const lone = new Lone({ restored: { journal: [suspended], rejoin: true } })
-    lone.feed({ type: 'advanced', tip: tipOf(three), certificate: certificate('finalize', child(three, 9)) })
-    expect(lone.core.signing).toBe('may')
-    expect(votesIn(lone.certificate('notarize', child(three, 5)))).toEqual([])
-  })
-
-  test('not without the operator, and not without the answers', () => {
-    const tip = tipOf(three)
-    const finalization = certificate('finalize', three)
-    const noOperator = new Lone({ restored: { journal: [suspended], tip, certificate: finalization } })
-    expect(noOperator.core.signing).toBe('suspended')
-    const noAnswers = new Lone({
-      mayNotSignYet: true,
-      restored: { journal: [suspended], tip, certificate: finalization, rejoin: true },
-    })
-    expect(noAnswers.core.signing).toBe('suspended')
-  })
-
-  test('the next start signs in those views without another rejoin, though others hold older votes', () => {
-    const journal: WalEntry[] = [suspended, { type: 'signFrom', view: 4 }]
-    const lone = new Lone({ mayNotSignYet: true, restored: { journal } })
-    for (const from of [1, 2]) lone.feed({ type: 'heldVotes', from, held: held(3, vote(0, 'nullify', 3)) })
-    expect(lone.core.signing).toBe('may')
-    expect(votesIn(lone.propose(one))).toEqual([])
-    lone.certificate('nullify', 3)
-    lone.work(1)
-    expect(votesIn(lone.wait(timeoutMs))).toEqual(['nullify 4'])
-  })
-
-  test('a peer that shows an older vote does not bring it forward', () => {
-    const lone = new Lone({ restored: { rejoin: true }, mayNotSignYet: true })
-    lone.feed({ type: 'heldVotes', from: 1, held: held(7, vote(0, 'nullify', 7)) })
-    lone.feed({ type: 'heldVotes', from: 2, held: held(1, vote(0, 'nullify', 1)) })
-    lone.feed({ type: 'advanced', tip: tipOf(two), certificate: certificate('finalize', two) })
-    expect(lone.core.view).toBe(3)
-    expect(votesIn(lone.propose(three))).toEqual([])
-    expect(eventsIn(lone.log).filter(({ type }) => type === 'suspended')).toEqual([{ type: 'suspended', view: 7 }])
-  })
-
-  test('is no way back for a node whose outcome has differed', () => {
-    const lone = new Lone({ restored: { rejoin: true } })
-    lone.answer = () => zeroDigest
-    lone.propose(one)
-    lone.certificate('notarize', one)
-    lone.feed({ type: 'heldVotes', from: 1, held: held(2, vote(0, 'nullify', 2)) })
-    expect(lone.core.signing).toBe('stopped')
   })
 })
 

@@ -24,8 +24,10 @@ export interface Subscription {
 }
 
 /** The signer asks these validators which votes of its key they hold. `time` is its clock, and orders its questions. */
-export interface HeldVotesQuestion {
+export interface SignedQuestion {
   readonly type: 'question'
+  /** The signer rejoins, and asks instead how far they have voted themselves (rule 8d). */
+  readonly asksViews?: true
   readonly epoch: number
   readonly signer: number
   readonly nonce: Digest
@@ -45,9 +47,17 @@ export interface HeldVotesReport {
     | undefined
 }
 
-export type SignedNotice = HeldVotesQuestion | HeldVotesReport
+/** The signer's answer to a question for views: it had not voted beyond this one. */
+export interface ViewReport extends Omit<HeldVotesReport, 'type' | 'held'> {
+  readonly type: 'view'
+  readonly view: number
+}
 
-const tags = { subscription: 1, question: 2, report: 3 } as const
+export type SignedNotice = SignedQuestion | HeldVotesReport | ViewReport
+
+// A question for views also lists its signer, and its answer is a report of a view without votes. Neither occurs
+// otherwise. A new tag would not do, because a node cuts off a neighbour for a tag that its release does not know.
+const tags = { subscription: 1, question: 2, report: 3, view: 3 } as const
 
 function writeValidators(writer: Writer, validators: readonly number[]): Writer {
   writer.u32(validators.length)
@@ -86,9 +96,14 @@ const signedPart = (network: Digest, content: Uint8Array): Uint8Array =>
 /** Returns the notice's bytes, which end with the signature. */
 export function signNotice(network: Digest, notice: SignedNotice, key: SigningKey): Uint8Array {
   const writer = new Writer().u8(tags[notice.type]).u32(notice.epoch).u16(notice.signer).digest(notice.nonce)
-  if (notice.type === 'question') writeValidators(writer.u64(notice.time), notice.validators)
-  else writer.u16(notice.asker).boolean(notice.held !== undefined)
-  if (notice.type === 'report' && notice.held) writeHeld(writer, notice.held)
+  if (notice.type === 'question') {
+    const { time, signer, asksViews, validators } = notice
+    writeValidators(writer.u64(time), asksViews ? [signer, ...validators] : validators)
+  } else {
+    const held = notice.type === 'view' ? { view: notice.view, votes: [], proposal: undefined } : notice.held
+    writer.u16(notice.asker).boolean(held !== undefined)
+    if (held) writeHeld(writer, held)
+  }
   const signature = sign('notice', signedPart(network, writer.finish()), key)
   return writer.fixed(signature, signatureBytes).finish()
 }
@@ -99,10 +114,15 @@ export const verifyNotice = (network: Digest, bytes: Uint8Array, key: Uint8Array
 
 function readSigned(reader: Reader, tag: number, epoch: number): SignedNotice {
   const common = { epoch, signer: reader.u16(), nonce: reader.digest() }
-  if (tag === tags.question)
-    return { type: 'question', ...common, time: reader.u64(), validators: readValidators(reader) }
+  if (tag === tags.question) {
+    const question = { type: 'question', ...common, time: reader.u64(), validators: readValidators(reader) } as const
+    const [first, ...validators] = question.validators
+    return first === common.signer ? { ...question, asksViews: true, validators } : question
+  }
   if (tag !== tags.report) throw new MupibError('malformed', `no notice of kind ${tag}`)
-  return { type: 'report', ...common, asker: reader.u16(), held: reader.boolean() ? readHeld(reader) : undefined }
+  const [asker, held] = [reader.u16(), reader.boolean() ? readHeld(reader) : undefined]
+  if (held?.votes.length === 0 && !held.proposal) return { type: 'view', ...common, asker, view: held.view }
+  return { type: 'report', ...common, asker, held }
 }
 
 /** Throws `malformed` and `too_large`. Checks no signature. */

@@ -8,9 +8,7 @@ import { join } from 'node:path'
 import { PassThrough } from 'node:stream'
 import { afterAll, afterEach, beforeAll, expect, it, onTestFinished, vi } from 'vitest'
 import { readGenesis } from '../../node/platform/runtime/network-files.ts'
-import { metaKey } from '../../node/platform/storage/keys.ts'
 import { openHome } from '../../node/validator/home.ts'
-import { mayRejoin } from '../../node/validator/replica/write-ahead-log.ts'
 import { run, silentFor } from '../testing/in-process.ts'
 import { type SoloNetwork, writeSoloNetwork } from '../testing/programs.ts'
 import { rejoinNode } from './rejoin.ts'
@@ -26,16 +24,19 @@ beforeAll(async () => {
 afterEach(() => void vi.useRealTimers().restoreAllMocks())
 afterAll(() => rmSync(dir, { recursive: true, force: true }))
 
+async function restored() {
+  const home = await openHome(join(network.folder, 'store'), readGenesis(network.genesis))
+  await home.database.close()
+  return home.restored
+}
+
 it.each([
   ['\n', 'refused'],
   // Ctrl-D
   ['', 'refused'],
   ['y\n', 'allowed'],
 ])('rejoin on a terminal: %j is %s', async (typed, result) => {
-  const open = async () => (await openHome(join(network.folder, 'store'), readGenesis(network.genesis))).database
-  const before = await open()
-  await before.write([{ type: 'put', key: metaKey('suspended'), value: new Uint8Array(8) }])
-  await before.close()
+  rmSync(join(network.folder, 'store'), { recursive: true, force: true })
   vi.spyOn(process, 'stdin', 'get').mockReturnValue(
     Object.assign(new PassThrough().end(typed), { isTTY: true }) as never,
   )
@@ -47,9 +48,15 @@ it.each([
       error => error.code,
     ),
   ).toBe(result)
-  const after = await open()
-  onTestFinished(() => after.close())
-  expect(mayRejoin(after)).toBe(result === 'allowed')
+  const marked = { rejoin: true, anyway: false, journal: [{ type: 'suspended', view: 0 }] }
+  expect(await restored()).toMatchObject(result === 'allowed' ? marked : { rejoin: false, journal: [] })
+})
+
+it('rejoin without --anyway takes back an earlier one with it', async () => {
+  for (const options of [['--anyway'], []]) {
+    expect(await run('node', 'rejoin', '--yes', '--config', network.config, ...options)).toMatchObject({ exitCode: 0 })
+    expect(await restored()).toMatchObject({ rejoin: true, anyway: options.length > 0 })
+  }
 })
 
 it('status calls a validator silent that does not answer within seconds', async () => {

@@ -112,15 +112,16 @@ function addOffline(node: Command): void {
     })
   node
     .command('rejoin')
-    .description('let a validator whose store was lost or is an old copy vote again, once that is safe')
+    .description("mark a stopped validator's store as lost or old, so that it votes again only once that is safe")
     .requiredOption('--config <file>', "the validator's config.json")
+    .option('--anyway', 'if the others are no quorum, or the mark was a mistake: vote at the risk of voting twice')
     .examples(
       'mupib node rejoin --config .mupib/validators/v1/config.json',
       'mupib node rejoin --yes --config .mupib/validators/v1/config.json',
     )
-    .does(async (output, options: { config: string }) => {
+    .does(async (output, options: { config: string; anyway?: boolean }) => {
       const { rejoinNode } = await import('./rejoin.ts')
-      const done = await rejoinNode(options.config, output)
+      const done = await rejoinNode(options.config, output, options.anyway)
       output.result(done, ({ name }) => `${name} may rejoin: start it now`)
     })
 }

@@ -275,19 +275,14 @@ describe('a validator', () => {
     expect(failure(authority)).toMatchObject({ exitCode: 3, code: 'unreachable', lines: 1 })
   })
 
-  it('is refused a rejoin that it does not need, and a store of another network or a damaged one', async () => {
+  it('is refused a missing store, a store of another network and a damaged one', async () => {
     const foreign = configWith('foreign', { genesis: '../../../foreign/genesis.json' })
-    const [rejoin, without, other, astray] = await Promise.all([
-      mupib('node', 'rejoin', '--yes', ...configOf()),
+    const [without, other] = await Promise.all([
       mupib('node', 'check', '--quiet', '--config', configWith('other-store', { store: 'none' })),
       mupib('node', 'rejoin', '--config', foreign),
-      mupib('node', 'rejoin', '--config', configWith('wrong-store', { store: 'wrong' })),
     ])
-    expect(failure(rejoin)).toMatchObject({ exitCode: 1, code: 'refused' })
-    expect(JSON.stringify(rejoin)).toContain('suspended')
     expect(failure(without)).toMatchObject({ exitCode: 1, code: 'store_missing', lines: 1 })
     expect(failure(other)).toMatchObject({ exitCode: 2, code: 'bad_config', lines: 1 })
-    expect(failure(astray)).toMatchObject({ exitCode: 1, code: 'store_missing', lines: 1 })
     const foreignStore = await mupib('node', 'check', '--quiet', '--config', foreign)
     expect(failure(foreignStore)).toMatchObject({ exitCode: 1, code: 'store_foreign', lines: 1 })
     damageLargest(join(network.folder, 'store'))

@@ -76,8 +76,8 @@ async function restore(output: Output, folder: string, options: { config: string
   if (options.charter === undefined)
     progress('Without --charter, nothing shows that this charter is the newest: compare it with "mupib charter show".')
   const next = done.keptVotes
-    ? 'start the node; it has kept its votes'
-    : 'start the node; if its key has voted before, it will be suspended until "mupib node rejoin"'
+    ? 'start the node; it has kept the votes of its former store'
+    : 'if its key has voted in this epoch, run "mupib node rejoin"; then start the node'
   output.result(done, () => contentsText(done, ['next', next]))
 }
 

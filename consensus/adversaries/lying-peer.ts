@@ -1,5 +1,5 @@
-// Lying peer: takes part in the vote as it should, but answers every question of those who fetch or catch up with
-// something else.
+// Lying peer: takes part in the vote as it should, but answers every question of those who fetch, catch up or rejoin
+// with something else.
 import { createBlock } from '../../proto/chain.ts'
 import { zeroDigest } from '../../proto/crypto/hash.ts'
 import type { FetchResult } from '../machine.ts'
@@ -37,6 +37,7 @@ function falseChain(honest: Chain, random: Random): Chain {
 
 export const lyingPeer: Wrap = (machine, { random }) => ({
   ...machine,
+  reportView: () => random.pick([0, Number.MAX_SAFE_INTEGER]),
   answer(_ask, honest) {
     switch (honest.type) {
       case 'block': {

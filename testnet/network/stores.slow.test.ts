@@ -50,14 +50,9 @@ async function needVotesOfOthers(load: Load): Promise<void> {
   await network.restart('v4')
 }
 
-/** Starts a stopped validator whose store lacks votes that it cast, sees that it refuses to vote, and lets it rejoin. */
+/** Lets a stopped validator rejoin, whose store lacks votes that it cast. */
 async function expectRejoin(name: string, load: Load): Promise<void> {
   const actor = network.actor(name)
-  await network.restart(name)
-  const suspended = await network.status(name, 'it refuses to vote', status => status.state === 'suspended')
-  expect(JSON.stringify(suspended)).toMatch(/rejoin/)
-  await load.more(8, 'verdicts while it follows')
-  await stopActor(actor)
   const rejoin = await network.mupib('node', 'rejoin', '--config', actor.configFile, '--yes')
   expect(rejoin, rejoin.errors).toMatchObject({ exitCode: 0 })
   await network.restart(name)
@@ -71,7 +66,7 @@ async function expectRejoin(name: string, load: Load): Promise<void> {
 }
 
 test(
-  'a wiped store refuses to vote and says why; `node rejoin` brings it back',
+  '`node rejoin` before the first start brings a wiped store back',
   async () => {
     const load = network.startLoad(4)
     await needVotesOfOthers(load)
@@ -98,6 +93,11 @@ test(
     await stopActor(actor)
     fs.rmSync(storeOf(actor), { recursive: true })
     fs.renameSync(copy, storeOf(actor))
+    await network.restart('v3')
+    const suspended = await network.status('v3', 'it refuses to vote', status => status.state === 'suspended')
+    expect(suspended).toMatchObject({ mayRejoin: false, reason: expect.stringContaining('mupib node rejoin') })
+    await load.more(8, 'verdicts while it follows')
+    await stopActor(actor)
     await expectRejoin('v3', load)
   },
   3 * failureLimitMs,

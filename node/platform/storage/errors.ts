@@ -5,7 +5,7 @@ import { makeRoomAt } from '../runtime/errors.ts'
 import { codeOf, isSendersFault } from '../runtime/faults.ts'
 
 const corruptHint =
-  'Nothing was changed. A validator: move the store away, let it catch up, and run `mupib node rejoin --config FILE`. Anybody else: bring back the newest backup. See "A store is damaged" in docs/operating/recovery.md.'
+  'Nothing was changed. A validator: move the store away, run `mupib node rejoin --config FILE`, and start it. Anybody else: bring back the newest backup. See "A store is damaged" in docs/operating/recovery.md.'
 
 /** Stored bytes are not what was written, or a page or row is missing. They are never returned. */
 export class CorruptionError extends MupibError {

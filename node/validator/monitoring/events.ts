@@ -145,12 +145,15 @@ export function eventOf(effect: Effect, nameOf: (validator: number) => string): 
       })
     case 'maySign':
       return logEvent('info', 'votes from here on', { type: 'may_vote', fromView: event.fromView })
-    case 'suspended':
+    case 'suspended': {
+      const fields = { type: 'suspended', view: event.view }
+      if (event.mayRejoin) return logEvent('warn', 'follows without voting until it has rejoined', fields)
       return logEvent(
         'error',
         'others hold votes of this key that the store lacks: another node runs with this key, or the store was wiped or is an old copy; follows without voting until `mupib node rejoin --config FILE`, which is safe only if no other node has the key',
-        { type: 'suspended', view: event.view },
+        fields,
       )
+    }
     case 'outcomeDiffers': {
       const { digest: block, own, certified } = event
       const fields = { type: 'outcome_differs', block, own, certified }

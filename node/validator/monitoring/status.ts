@@ -60,6 +60,19 @@ function clockWarning(offsetMs: number | undefined, driftMs: number): string | u
   return `this clock is ${seconds} s ${offsetMs > 0 ? 'ahead of' : 'behind'} the time of recent blocks`
 }
 
+/** Says what a suspended validator waits for, while it hears so many others. */
+function suspensionReason({ rejoin, anyway, reportedViews, quorum, config }: Core, others: number): string {
+  const command = 'mupib node rejoin --config FILE'
+  if (!rejoin)
+    return `the store lacks votes that others hold of this key; stop it, and unless another node runs with this key, run: ${command}`
+  const voting = Math.min(others, reportedViews.size)
+  if (anyway || voting >= quorum || config.validators === 1)
+    return 'it may rejoin once the others have made another block final; leave it running'
+  if (quorum === config.validators)
+    return `the others are no quorum without it, so it cannot rejoin safely; stop it, and run: ${command} --anyway`
+  return `it may rejoin once ${quorum} others have made another block final, and ${voting} have told it that they vote; start or upgrade the rest, and only if they cannot be a quorum, stop it and run: ${command} --anyway`
+}
+
 export class Status {
   readonly #sources: StatusSources
   /** The last final block on disk. A validator reports only blocks that it can also serve. */
@@ -135,13 +148,7 @@ export class Status {
     const { length } = roster.epoch.validators
     const up = this.connectedValidators() + 1
     const quorum = quorumOf(length)
-    if (signing === 'suspended')
-      return {
-        state: 'suspended',
-        reason: core.rejoin
-          ? 'it may rejoin once the others have made another block final; leave it running'
-          : 'the store lacks votes that others hold of this key; stop it, and unless another node runs with this key, run: mupib node rejoin --config FILE',
-      }
+    if (signing === 'suspended') return { state: 'suspended', reason: suspensionReason(core, up - 1) }
     if (up < quorum)
       return {
         state: 'stalled',
@@ -189,6 +196,7 @@ export class Status {
       pid: process.pid,
       state,
       ...(reason && { reason }),
+      ...(state === 'suspended' && { mayRejoin: core().rejoin }),
       height: block.header.height,
       view,
       digest: block.digest,

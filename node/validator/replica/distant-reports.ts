@@ -1,17 +1,19 @@
-// Rule 12c of consensus/simplex.ts: gets reports of held votes (8a) from validators that this node cannot ask directly.
-// Questions and reports travel like their signer's votes. A report signs the question's nonce, so whoever carries it can
-// neither forge "none" nor replay what was true before this node lost its store.
+// Rule 12c of consensus/simplex.ts: gets reports of held votes (8a) from validators that this node cannot ask directly,
+// and the views that a rejoin needs (8d) from all. Questions and reports travel like their signer's votes. A report signs
+// the question's nonce, so whoever carries it can neither forge it nor replay what was true before this node lost its store.
 import { randomBytes } from 'node:crypto'
 import type { Machine } from '../../../consensus/machine.ts'
+import { needsViews } from '../../../consensus/rejoin.ts'
 import type { Core } from '../../../consensus/state.ts'
 import type { HeldVotes } from '../../../consensus/types.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import {
-  type HeldVotesQuestion,
   type HeldVotesReport,
   type SignedNotice,
+  type SignedQuestion,
   signNotice,
+  type ViewReport,
   verifyNotice,
 } from '../../../proto/notices.ts'
 import { createLru } from '../../platform/runtime/lru.ts'
@@ -30,11 +32,13 @@ export interface DistantReportsPorts {
   notify(bytes: Uint8Array, to?: number): void
   /** A validator has reported this about this node's key. Its own signature holds; those inside are unchecked. */
   reported(origin: number, from: number, held: HeldVotes | undefined): void
+  /** A validator has reported that it had not voted beyond this view. */
+  reportedView(origin: number, from: number, view: number): void
 }
 
 /** An asker's newest question, when it came, and whose reports have been passed on since. */
 interface OpenQuestion {
-  readonly question: HeldVotesQuestion
+  readonly question: SignedQuestion
   readonly at: number
   readonly reporters: Set<number>
 }
@@ -51,15 +55,25 @@ export class DistantReports {
     this.#ports = ports
   }
 
-  /** Asks the validators that have not answered, unless enough have. Returns whether it asked. */
+  /**
+   * Asks for held votes until enough have answered. A node that rejoins then asks for views until all have answered,
+   * because a liar's report may never count. Returns whether it asked.
+   */
   ask(): boolean {
-    const { answered, quorum, signing, epoch, config } = this.#ports.core
-    if ((signing !== 'asking' && signing !== 'suspended') || answered.size >= quorum - 1) return false
-    this.#nonce ??= randomBytes(32).toString('hex')
-    this.#askedAt = Math.max(Date.now(), this.#askedAt + 1)
+    const { core } = this.#ports
+    const { answered, quorum, signing } = core
+    if ((signing === 'asking' || signing === 'suspended') && answered.size < quorum - 1) return this.#ask(answered)
+    return needsViews(core) && this.#ask(core.reportedViews, { asksViews: true })
+  }
+
+  #ask(answered: { has(validator: number): boolean }, kind?: Pick<SignedQuestion, 'asksViews'>): boolean {
+    const { epoch, config } = this.#ports.core
     const signer = config.self
     const validators = [...Array(config.validators).keys()].filter(index => index !== signer && !answered.has(index))
-    this.#send({ type: 'question', epoch, signer, nonce: this.#nonce, time: this.#askedAt, validators })
+    if (validators.length === 0) return false
+    this.#nonce ??= randomBytes(32).toString('hex')
+    this.#askedAt = Math.max(Date.now(), this.#askedAt + 1)
+    this.#send({ type: 'question', ...kind, epoch, signer, nonce: this.#nonce, time: this.#askedAt, validators })
     return true
   }
 
@@ -78,10 +92,9 @@ export class DistantReports {
   }
 
   /** An asker may ask four times in a timeout. Its newest question comes first, so replays of old ones do not use that up. */
-  #takeQuestion(origin: number, question: HeldVotesQuestion, bytes: Uint8Array): void {
-    const { core, machine } = this.#ports
-    const { self, validators, timing } = core.config
-    const { signer: asker, nonce, epoch } = question
+  #takeQuestion(origin: number, question: SignedQuestion, bytes: Uint8Array): void {
+    const { self, validators, timing } = this.#ports.core.config
+    const { signer: asker, nonce } = question
     const [open, now] = [this.#open.get(asker), performance.now()]
     if (open && now - open.at < timing.timeoutMs * (question.time > open.question.time ? 1 / 4 : orderedTimeouts))
       return
@@ -89,17 +102,27 @@ export class DistantReports {
     this.#forward(origin, question, bytes)
     this.#latest.set(`${asker} ${nonce}`, question.time)
     this.#open.set(asker, { question, at: now, reporters: new Set() })
-    if (self < validators && question.validators.includes(self))
-      this.#send({ type: 'report', epoch, signer: self, nonce, asker, held: machine.heldVotes(asker) })
+    if (self < validators && question.validators.includes(self)) this.#answer(question)
   }
 
-  #takeOwnReport(origin: number, report: HeldVotesReport, bytes: Uint8Array): void {
-    if (report.nonce !== this.#nonce || this.#ports.core.answered.has(report.signer)) return
+  #answer({ signer: asker, nonce, epoch, asksViews }: SignedQuestion): void {
+    const { core, machine } = this.#ports
+    const common = { epoch, signer: core.config.self, nonce, asker }
+    const view = asksViews && machine.reportView?.(asker)
+    if (!asksViews) this.#send({ type: 'report', ...common, held: machine.heldVotes(asker) })
+    else if (view !== undefined) this.#send({ type: 'view', ...common, view })
+  }
+
+  #takeOwnReport(origin: number, report: HeldVotesReport | ViewReport, bytes: Uint8Array): void {
+    const { core, reported, reportedView } = this.#ports
+    const answered = report.type === 'view' ? core.reportedViews : core.answered
+    if (report.nonce !== this.#nonce || answered.has(report.signer)) return
     this.#verify(report, bytes)
-    this.#ports.reported(origin, report.signer, report.held)
+    if (report.type === 'view') reportedView(origin, report.signer, report.view)
+    else reported(origin, report.signer, report.held)
   }
 
-  #takeReport(origin: number, report: HeldVotesReport, bytes: Uint8Array): void {
+  #takeReport(origin: number, report: HeldVotesReport | ViewReport, bytes: Uint8Array): void {
     const open = this.#open.get(report.asker)
     if (open?.question.nonce !== report.nonce || open.reporters.has(report.signer)) return
     // Otherwise one question in a full mesh would have each validator check the reports of all others.
@@ -117,6 +140,6 @@ export class DistantReports {
     const { core, roster } = this.#ports
     const key = roster.epoch.keys[signer]
     if (!key || !verifyNotice(core.config.network, bytes, key))
-      throw new MupibError('bad_signature', `a ${type} about held votes whose signature does not hold`)
+      throw new MupibError('bad_signature', `a ${type} notice whose signature does not hold`)
   }
 }

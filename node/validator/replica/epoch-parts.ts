@@ -83,6 +83,7 @@ export class EpochParts {
       subscribersOf: (signer, origin) => ports.relay.subscribersOf(signer, origin),
       notify: ports.notify,
       reported: (origin, from, held) => this.missing.takeHeldVotes(origin, from, held),
+      reportedView: (origin, from, view) => pushFrom(origin, { type: 'reportedView', from, view }),
     })
     this.blockSync = new BlockSync({
       ...shared,

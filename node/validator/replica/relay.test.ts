@@ -1,4 +1,4 @@
-// Rule 12: what one validator forwards, and which reports of held votes it believes. The test plays its neighbours.
+// Rule 12: what one validator forwards, and which reports it believes. The test plays its neighbours.
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { createBlock, signProposal, signVote } from '../../../proto/chain.ts'
 import { zeroDigest } from '../../../proto/crypto/hash.ts'
@@ -23,8 +23,9 @@ async function wait(ms = 0) {
 }
 
 /** Starts v0, to which no validator answers a request. */
-async function start() {
+async function start(restored = {}) {
   const { home } = await TestLedger.open(genesis)
+  Object.assign(home.restored, restored)
   const { network } = home
   const [sent, broadcast, notices, asked] = [[], [], [], []]
   const failed = error => expect.unreachable(String(error))
@@ -199,6 +200,51 @@ describe('a validator that can ask nobody directly', () => {
     report(2, { held: { view: 4, ...held } })
     await wait()
     expect(replica.core.signing).toBe('suspended')
+  })
+})
+
+describe('a validator that rejoins', () => {
+  it('asks for views until all have reported one, and takes only fresh, signed reports of views for that', async () => {
+    const { replica, noticesOf, notify } = await start({ journal: [{ type: 'suspended', view: 0 }], rejoin: true })
+    await wait(timeoutMs / 2)
+    const [{ nonce }] = noticesOf('question')
+    const report = (signer, more, by = signer) => notify(1, { type: 'view', signer, asker: 0, nonce, ...more }, by)
+    // A validator of 0.6.0 answers every question like this.
+    for (const signer of [1, 2]) report(signer, { type: 'report' })
+    await wait(timeoutMs / 2)
+    report(1, { view: 7 })
+    report(2, { type: 'report' })
+    report(2, { view: 0, nonce: digestOfName('before the store was lost') })
+    report(2, { view: 0, epoch: 1 })
+    expect(() => report(2, { view: 0 }, 1)).toThrow(/signature does not hold/)
+    await wait(timeoutMs / 2)
+    expect([...replica.core.reportedViews]).toEqual([[1, 7]])
+    expect(noticesOf('question').at(-1)).toMatchObject({ asksViews: true, validators: [2, 3] })
+    for (const signer of [2, 3]) report(signer, { view: 0 })
+    await wait()
+    const { length } = noticesOf('question')
+    await wait(4 * timeoutMs)
+    expect(noticesOf('question')).toHaveLength(length)
+  })
+
+  it('gets a view only from a validator that may sign', async () => {
+    const { replica, noticesOf, notify } = await start()
+    const question = { type: 'question', asksViews: true, signer: 2, nonce: zeroDigest, validators: [0] }
+    notify(2, { ...question, time: 1 })
+    for (const from of [1, 2]) replica.injected.machine.step({ type: 'heldVotes', from, held: undefined }, Date.now())
+    await wait(timeoutMs)
+    expect([...noticesOf('view'), ...noticesOf('report')]).toEqual([])
+    notify(2, { ...question, time: 2 })
+    expect(noticesOf('view')).toMatchObject([{ signer: 0, asker: 2, view: 0 }])
+  })
+
+  it('asks and is answered in bytes that 0.6.0 forwards, and cuts nobody off for', () => {
+    const bytesOf = notice => signNotice(zeroDigest, { epoch: 0, signer: 2, nonce: zeroDigest, ...notice }, key(2))
+    const question = { type: 'question', time: 1, validators: [0] }
+    expect(bytesOf({ ...question, asksViews: true })).toEqual(bytesOf({ ...question, validators: [2, 0] }))
+    expect(bytesOf({ type: 'view', asker: 0, view: 7 })).toEqual(
+      bytesOf({ type: 'report', asker: 0, held: { view: 7, votes: [] } }),
+    )
   })
 })
 

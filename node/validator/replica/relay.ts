@@ -51,7 +51,7 @@ export interface RelayPorts {
   broadcast(message: Message): void
   /** Sends a notice to one neighbour, or to all. */
   notify(bytes: Uint8Array, to?: number): void
-  /** Repeats this node's question about held votes. Returns false once it needs no more reports. */
+  /** Repeats this node's question for reports (12c). Returns false once it needs no more reports. */
   askAgain(): boolean
 }
 

@@ -13,7 +13,7 @@ import { RawClient } from '../../testing/peers.ts'
 import { Hand } from '../../testing/records.ts'
 import { until } from '../../testing/waiting.ts'
 import { startValidator } from '../validator.ts'
-import { allowRejoin, isSuspended, mayRejoin } from './write-ahead-log.ts'
+import { allowRejoin, readRejoin } from './write-ahead-log.ts'
 
 const nets: TestNetwork[] = []
 
@@ -113,21 +113,26 @@ describe('a validator that was stopped', () => {
 })
 
 describe('a validator whose store was lost', () => {
-  it('does not ask for a permission to rejoin that it has already', async () => {
+  it('says that it needs `--anyway` while exactly q run, and that holds for one start', async () => {
     const net = await create()
+    const withStore = async use => {
+      const database = await openLevelDatabase(net.storeOf(2), { genesisHash: bytesOfHex(net.network) })
+      return Promise.resolve(use(database)).finally(() => database.close())
+    }
     await net.start(0, 1, 2)
     await (await net.client('bank')).submit(new Hand(net, 'bank').publication(1, 'ann').signed)
     await net.stopValidator(2)
     fs.rmSync(net.storeOf(2), { recursive: true })
+    await withStore(database => database.write(allowRejoin(database)))
     await net.start(2)
-    await net.status(2, at => at.state === 'suspended')
+    await until(() => /, and 2 have told it that they vote; .* --anyway$/.test(net.validator(2).status().reason))
     await net.stopValidator(2)
-    const database = await openLevelDatabase(net.storeOf(2), { genesisHash: bytesOfHex(net.network) })
-    await database.write([allowRejoin()]).finally(() => database.close())
+    await withStore(database => database.write(allowRejoin(database, true)))
     await net.start(2)
-    // the other two decide nothing without it
-    const { reason } = await net.status(2, at => at.state === 'suspended')
-    expect(reason).toContain('may rejoin once the others have made another block final')
+    // The other two have decided nothing since its last vote.
+    await net.status(2, at => at.state === 'suspended' && at.height > 0)
+    await net.stopValidator(2)
+    expect(await withStore(readRejoin)).toEqual({ rejoin: true, anyway: false })
   })
 
   it('follows without voting, also after a restart, until it may rejoin; then it votes beyond a later finalization', async () => {
@@ -151,17 +156,16 @@ describe('a validator whose store was lost', () => {
     await net.status(3, at => at.state === 'suspended')
     await net.stopValidator(3)
     const database = await openLevelDatabase(net.storeOf(3), { genesisHash: bytesOfHex(net.network) })
-    await database.write([allowRejoin()])
+    await database.write(allowRejoin(database))
     await database.close()
     await net.start(3)
-    const done = (async () => {
-      for (let count = 0; count < 3; count++) await bank.submit(issuer.publication(1, 'ann').signed)
-    })()
+    await until(() => !/have told it/.test(net.validator(3).status().reason))
+    await bank.submit(issuer.publication(1, 'ann').signed)
+    await bank.submit(issuer.publication(1, 'ann').signed)
     await net.status(3, at => at.state === 'voting')
-    await done
     await net.stopValidator(3)
     const after = await openLevelDatabase(net.storeOf(3), { genesisHash: bytesOfHex(net.network) })
-    expect([isSuspended(after), mayRejoin(after)]).toEqual([false, false])
+    expect(readRejoin(after).rejoin).toBe(false)
     await after.close()
     await net.start(3)
     await net.status(3, at => at.state === 'voting')

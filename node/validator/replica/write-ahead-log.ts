@@ -1,7 +1,7 @@
 // The write-ahead log (WAL) of consensus: own votes and proposals, blocks and certificates above the final view, and
 // others' newest votes. Turns the core's entries into write operations, and back into entries after a restart. Messages
 // to operators call it the journal.
-import type { HeldVotes, WalEntry } from '../../../consensus/types.ts'
+import type { HeldVotes, Restored, WalEntry } from '../../../consensus/types.ts'
 import { Reader, Writer } from '../../../proto/bytes.ts'
 import {
   decodeBlock,
@@ -25,6 +25,7 @@ import { metaKey, newestVotesKey, prefixes, rangeOf, walKey } from '../../platfo
 const tags = { ownVote: 0x10, ownProposal: 0x20, certificate: 0x30, block: 0x40 } as const
 const signFromKey = metaKey('sign-from')
 const rejoinKey = metaKey('rejoin')
+const anywayKey = metaKey('rejoin-anyway')
 const splitKey = metaKey('split')
 const paceKey = metaKey('pace')
 
@@ -54,8 +55,8 @@ const suspendedKey = metaKey('suspended')
 function operationsOf(entry: WalEntry): WriteOp[] {
   switch (entry.type) {
     case 'signFrom':
-      // Ends an earlier suspension: if both are on disk, the suspension is newer.
-      return [put(signFromKey, u64(entry.view)), { type: 'delete', key: suspendedKey }]
+      // Ends a suspension and the permission to rejoin. So if `suspended` is on disk too, it is newer.
+      return [put(signFromKey, u64(entry.view)), remove(suspendedKey), remove(rejoinKey)]
     case 'suspended':
       return [put(suspendedKey, u64(entry.view))]
     case 'split':
@@ -68,6 +69,7 @@ function operationsOf(entry: WalEntry): WriteOp[] {
 }
 
 const put = (key: Uint8Array, value: Uint8Array): WriteOp => ({ type: 'put', key, value })
+const remove = (key: Uint8Array): WriteOp => ({ type: 'delete', key })
 
 function operationOf(
   entry: Exclude<WalEntry, { readonly type: 'signFrom' | 'suspended' | 'split' | 'pace' }>,
@@ -122,7 +124,7 @@ export class WriteAheadLog {
     const operations: WriteOp[] = []
     for (const [view, keys] of this.#keysByView) {
       if (view >= below) continue
-      for (const key of keys) operations.push({ type: 'delete', key })
+      for (const key of keys) operations.push(remove(key))
       this.#keysByView.delete(view)
     }
     return operations
@@ -170,14 +172,18 @@ function decodeEntry(key: Uint8Array, value: Uint8Array): WalEntry {
   }
 }
 
-/** Returns whether the last start found that the store lacks votes that others hold of its key. */
-export const isSuspended = (database: Database): boolean => database.has(suspendedKey)
+/** Returns what an operator allows a store that has lost votes. */
+export const readRejoin = (database: Database): Pick<Restored, 'rejoin' | 'anyway'> => ({
+  rejoin: database.has(rejoinKey),
+  anyway: database.has(anywayKey),
+})
 
-/** Returns whether an operator allows this store to rejoin at the next start. */
-export const mayRejoin = (database: Database): boolean => database.has(rejoinKey)
+/** Marks a store as lost, unless it is suspended already, and allows it to rejoin (rules 8c and 8d). */
+export const allowRejoin = (database: Database, anyway = false): WriteOp[] => [
+  put(suspendedKey, database.get(suspendedKey) ?? u64(0)),
+  put(rejoinKey, Uint8Array.of(1)),
+  anyway ? put(anywayKey, Uint8Array.of(1)) : useUpAnyway(),
+]
 
-/** Allows this store to rejoin at the next start. */
-export const allowRejoin = (): WriteOp => ({ type: 'put', key: rejoinKey, value: Uint8Array.of(1) })
-
-/** Uses up that permission. If it stayed in the store, it would also apply to an old copy that is restored later. */
-export const useUpRejoin = (): WriteOp => ({ type: 'delete', key: rejoinKey })
+/** `anyway` holds for one start. If it stayed in the store, it would also apply to an old copy that is restored later. */
+export const useUpAnyway = (): WriteOp => remove(anywayKey)

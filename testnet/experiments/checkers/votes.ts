@@ -64,8 +64,8 @@ export const votesOnce: Checker = run => {
         views: [],
       })
     } else if (event.type === 'replaced') {
-      // If the new store holds all the node's votes, the node may go on voting.
-      if (signer.view > event.keptView) signer.replacedAfter = event.lastView
+      // If the new store holds all the node's votes, the node may go on voting. A marked one is suspended already.
+      if (signer.view > event.keptView && !event.isMarked) signer.replacedAfter = event.lastView
     } else if (event.type === 'life' && event.state === 'votes' && signer.replacedAfter !== undefined) {
       inquiry.broken(`${event.node} may vote with a store that lacks votes, without having been suspended`, {
         nodes: [event.node],

@@ -62,7 +62,10 @@ export const topology = z
 
 const storeLoss = {
   nodes,
-  rejoin: z.boolean().default(true).describe('Validators then rejoin, and banks and auditors recover.'),
+  rejoin: z
+    .boolean()
+    .default(true)
+    .describe('Validators get `node rejoin` before they start, and banks and auditors recover.'),
   without: optional(z.enum(['bank', 'bank-2']), 'An auditor recovers without asking this bank.'),
 }
 

@@ -33,7 +33,10 @@ export async function bringBack(context: FaultContext, name: string): Promise<vo
       return
     }
     progress(`${name} refuses its store: it gets an empty one`)
-    await supervisor.restart(name, () => supervisor.wipe(name))
+    await supervisor.restart(name, () => {
+      supervisor.wipe(name)
+      return markLoss(context, name)
+    })
   }
   if (lost.has(name)) return
   const state = await supervisor.untilState(name, ['voting', 'standby', 'suspended', 'halted'], votingLimitMs)
@@ -115,17 +118,21 @@ async function recover(
   return refusal?.code
 }
 
-async function rejoin({ supervisor, recorder }: FaultContext, name: string): Promise<void> {
-  let problem: string | undefined
-  const refusal = await supervisor.restart(name, async () => {
-    problem = await supervisor.allowRejoin(name)
-  })
-  problem ??= refusal?.message
-  if (problem === undefined) {
-    // Wait until it votes again, which takes a final block beyond its old votes. Only then may the run destroy another
-    // store.
-    await supervisor.untilState(name, ['voting', 'halted'], votingLimitMs)
-    return
-  }
-  recorder.see({ type: 'unfinished', what: `${name} had failed to rejoin: ${problem}` })
+/** Runs `node rejoin` for a stopped validator. Returns false for a standby or another party, which have lost no votes. */
+export async function markLoss({ supervisor, recorder }: FaultContext, name: string): Promise<boolean> {
+  if (!supervisor.validators.includes(name)) return false
+  if ((await supervisor.farthest())?.validators.includes(name) === false) return false
+  const problem = await supervisor.allowRejoin(name)
+  if (problem !== undefined) recorder.see({ type: 'unfinished', what: `${name} had failed to rejoin: ${problem}` })
+  return problem === undefined
+}
+
+async function rejoin(context: FaultContext, name: string): Promise<void> {
+  const { supervisor, recorder } = context
+  // A validator that is marked already only waits for the others, and needs no restart.
+  const isMarked = (await supervisor.status(name))?.mayRejoin !== false
+  const refusal = isMarked ? undefined : await supervisor.restart(name, () => markLoss(context, name))
+  if (refusal) recorder.see({ type: 'unfinished', what: `${name} had failed to rejoin: ${refusal.message}` })
+  // Only once it votes again may the run destroy another store.
+  else await supervisor.untilState(name, ['voting', 'halted'], votingLimitMs)
 }

@@ -51,6 +51,9 @@ export interface NodeStatus {
   readonly height: number
   readonly view: number
   readonly leader: string
+  readonly validators: readonly string[]
+  /** Set while it is suspended. */
+  readonly mayRejoin?: boolean
   readonly viewTimeoutMs: number
   readonly pendingRecords: number
   readonly notarized: readonly { readonly validator: string; readonly digest: string; readonly outcome: string }[]

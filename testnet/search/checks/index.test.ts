@@ -385,9 +385,12 @@ const edges: readonly [string, string, (isOver: boolean) => readonly (Seen | His
     ],
   ],
   [
-    'is for one start',
+    'ends with the rejoin',
     'a permission that stays',
-    mayRejoin => [{ type: 'store', node: 'v1', height: 0, stateRoot: '', content: '', check: 'sound', mayRejoin }],
+    mayRejoin => [
+      { type: 'life', node: 'v1', state: 'votes', code: undefined },
+      { type: 'store', node: 'v1', height: 0, stateRoot: '', content: '', check: 'sound', mayRejoin },
+    ],
   ],
 ]
 

@@ -59,12 +59,14 @@ const startsAgain: Checker = run => {
   return inquiry.finding()
 }
 
-/** I7: a permission to rejoin that stayed in a store would also apply to an old copy of it. */
+/** I7: a validator that votes with a permission to rejoin in its store has passed over its suspension, or would pass over its next. */
 const rejoinsOnce: Checker = run => {
-  const inquiry = new Inquiry('I7', 'a permission to rejoin is for one start')
+  const inquiry = new Inquiry('I7', 'a permission to rejoin ends with the rejoin')
+  const lives = [...eventsOf(run, 'life')].filter(({ state }) => state === 'starts' || state === 'votes')
   for (const { node, mayRejoin } of eventsOf(run, 'store')) {
     inquiry.checked += 1
-    if (mayRejoin && !run.lost.includes(node)) inquiry.broken(`the store of ${node} may still rejoin`)
+    if (mayRejoin && lives.findLast(life => life.node === node)?.state === 'votes')
+      inquiry.broken(`the store of ${node} may still rejoin`)
   }
   return inquiry.finding()
 }

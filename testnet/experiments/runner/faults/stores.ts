@@ -13,7 +13,7 @@ import type { NodeState } from '../../../network/intended.ts'
 import { forAll } from '../../../shared/waiting.ts'
 import type { Seen } from '../../history.ts'
 import { disksMissing } from '../disks.ts'
-import { bringBack } from '../healing.ts'
+import { bringBack, markLoss } from '../healing.ts'
 import { type Damage, flipBit as flipOneBit, tearTail, typesIn } from '../store-files.ts'
 import { readStore } from '../stores.ts'
 import type { Supervisor } from '../supervisor.ts'
@@ -141,6 +141,7 @@ async function findOut(context: FaultContext, name: string, damage: Damage): Pro
     if (check === 'sound') return note(context, name, damage, 'harmless', 'the whole store is sound')
     note(context, name, damage, 'by check', content)
     supervisor.wipe(name)
+    await markLoss(context, name)
   })
 }
 
@@ -193,7 +194,9 @@ async function replaced(context: FaultContext, name: string, rejoin: boolean, ol
     const lastView = await lastViewOf(context, name)
     supervisor.wipe(name)
     if (old) fs.cpSync(old.copy, supervisor.storeOf(name), { recursive: true })
-    if (lastView !== undefined) recorder.see({ type: 'replaced', node: name, keptView: old?.view ?? 0, lastView })
+    const isMarked = rejoin && (await markLoss(context, name))
+    if (lastView !== undefined)
+      recorder.see({ type: 'replaced', node: name, keptView: old?.view ?? 0, lastView, isMarked })
     if (!rejoin || supervisor.files.vendors.some(till => till.name === name)) lost.add(name)
   })
 }
