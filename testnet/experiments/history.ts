@@ -159,6 +159,8 @@ export type Seen =
       /** The result of executing the block; empty for a Nullify or a proposal. */
       readonly outcome: string
     }
+  /** In consensus alone: the first step of a variant that the proof's model forbids, and the rule. That fails no run. */
+  | { readonly type: 'leftProof'; readonly node: string; readonly text: string }
   /** The first honest validator that gave up on a view at once, because of its leader. The view may succeed all the same. */
   | {
       readonly type: 'skipped'
@@ -171,9 +173,15 @@ export type Seen =
   | { readonly type: 'timeout'; readonly node: string; readonly timeoutMs: number }
   /**
    * A stopped validator got an empty store or an old copy. Its votes up to `keptView` may be in the new store, and those up to `lastView` in the
-   * one that it lost.
+   * one that it lost. If it `isMarked`, `node rejoin` has suspended it before its next start.
    */
-  | { readonly type: 'replaced'; readonly node: string; readonly keptView: number; readonly lastView: number }
+  | {
+      readonly type: 'replaced'
+      readonly node: string
+      readonly keptView: number
+      readonly lastView: number
+      readonly isMarked?: boolean
+    }
   /** The node `by` holds evidence that this validator signed two conflicting messages. */
   | { readonly type: 'accused'; readonly node: string; readonly by: string }
   /** The state of a process changed. */
@@ -258,7 +266,7 @@ export type Seen =
       /** How many records it has pruned; undefined for an archive. */
       readonly pruned?: number | undefined
       readonly check: 'sound' | 'damaged' | 'unread'
-      /** It holds an operator's permission to rejoin. */
+      /** It holds an operator's permission to rejoin, and has not used it yet. */
       readonly mayRejoin?: boolean
     }
   /** At the end: what a node answers for a record that some client had a certified answer to. */

@@ -196,6 +196,8 @@ export interface ExperimentReport {
   readonly diagram?: ViolationDiagram | undefined
   /** Work that should have finished and did not. Reports of earlier versions lack this field. */
   readonly unfinished?: readonly string[]
+  /** In consensus alone: the first step of a variant that the proof's model forbids, and the rule. */
+  readonly leftProof?: string | undefined
   /** Each expectation of the file, and whether it holds. */
   readonly expectations: readonly Expectation[]
   /** When each phase began. */

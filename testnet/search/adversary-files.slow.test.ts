@@ -37,8 +37,18 @@ test('a variant runs on all validators, which are judged as honest', async () =>
   const found = await run('search', 'consensus', '--quiet', '--variant', variant, '--seeds', '8')
   expect(JSON.parse(found.output)).toMatchObject({
     violations: [{ invariant: 'I7' }],
+    leftProof: expect.stringContaining('against rule 4b'),
     repeat: expect.stringContaining(variant),
   })
+})
+
+test('a variant that leaves the proof and breaks no rule gets a note, and passes', async () => {
+  const variant = path.join(import.meta.dirname, '../simulated/consensus/hasty.fixture.ts')
+  const found = await run('search', 'consensus', '--quiet', '--variant', variant, '--seeds', '3-4')
+  expect([found.exitCode, JSON.parse(found.output)]).toMatchObject([
+    0,
+    { failures: [], leftProof: expect.stringMatching(/^in seed 3, n\d signs nullify in view \d+ against rule 6a/) },
+  ])
 })
 
 test('the variables of a file begin anew with each schedule', async () => {

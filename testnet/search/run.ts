@@ -90,12 +90,16 @@ function commandFor({ search: { of, ...wishes }, options: { scenario } }: Contex
 }
 
 /** A schedule as it is reported. */
-function reportOf(context: Context, { seed, outcome, traceHash, violations, text }: Outcome) {
-  return { seed, outcome, traceHash, violations, schedule: text, repeat: commandFor(context, seed) }
+function reportOf(context: Context, { seed, outcome, traceHash, violations, leftProof, text }: Outcome) {
+  return { seed, outcome, traceHash, violations, leftProof, schedule: text, repeat: commandFor(context, seed) }
 }
 
-function describe({ seed, outcome, traceHash, violations, schedule, repeat }: ReturnType<typeof reportOf>): string {
-  const broken = violations.map(({ invariant, text }) => `${invariant}: ${text}`)
+const leftProofNote = (text: string | undefined): string[] =>
+  text === undefined ? [] : [`note: the variant has left the proof: ${text}`]
+
+function describe(report: ReturnType<typeof reportOf>): string {
+  const { seed, outcome, traceHash, violations, leftProof, schedule, repeat } = report
+  const broken = [...violations.map(({ invariant, text }) => `${invariant}: ${text}`), ...leftProofNote(leftProof)]
   const again = outcome === 'fail' ? [`repeat: ${repeat}`] : []
   return [`${outcome}: seed ${seed}, trace ${traceHash}`, ...broken, `(${schedule})`, ...again].join('\n  ')
 }
@@ -221,7 +225,8 @@ async function storedSumOf(context: Context) {
 async function runMany(context: Context): Promise<number> {
   const { search, options, output } = context
   const startedAt = performance.now()
-  const { ran, stored, unknown, hash, recoveryShare, failures, interrupt } = await storedSumOf(context)
+  const { ran, stored, unknown, hash, recoveryShare, failures, interrupt, ...sum } = await storedSumOf(context)
+  const leftProof = sum.leftProof && `in seed ${sum.leftProof.seed}, ${sum.leftProof.text}`
   const seconds = (performance.now() - startedAt) / 1_000
   const [first] = failures
   // Nothing listens for signals any more, so they end even a schedule that spins.
@@ -229,12 +234,23 @@ async function runMany(context: Context): Promise<number> {
   const traces = hash.toString(16).padStart(8, '0')
   const listed = failures.map(failure => reportOf(context, failure))
   output.result(
-    { ran, unknown, seconds, traces, recoveryShare, failures: listed, shrunk, interrupted: interrupt && true },
+    {
+      ran,
+      unknown,
+      seconds,
+      traces,
+      recoveryShare,
+      leftProof,
+      failures: listed,
+      shrunk,
+      interrupted: interrupt && true,
+    },
     () =>
       [
         ...listed.map(describe),
         `${rateText(ran, stored, seconds)}: ${failures.length} failed, ${unknown} had nothing to test; traces ${traces}`,
         ...(recoveryShare > 0 ? [`the slowest recovery took ${(100 * recoveryShare).toFixed(0)} % of its bound`] : []),
+        ...leftProofNote(leftProof),
         ...(search.bug === undefined ? [] : [`bug '${search.bug}' ${first ? 'found' : 'NOT found'}`]),
         ...(shrunk === undefined ? [] : [`${options.out}: ${shrunk}`]),
       ].join('\n'),

@@ -43,6 +43,8 @@ export interface Outcome {
   /** Unknown if nothing was put to the test. */
   readonly outcome: 'pass' | 'fail' | 'unknown'
   readonly violations: readonly { readonly invariant: string; readonly text: string }[]
+  /** The first step of a variant that the proof's model forbids. */
+  readonly leftProof?: string | undefined
   readonly traceHash: string
   /** Who took part, and how it went. */
   readonly text: string
@@ -59,6 +61,8 @@ export interface Sum {
   /** A hash of all traces, independent of their order and of the machine. */
   readonly hash: number
   readonly recoveryShare: number
+  /** The lowest seed in which a variant has left the proof, and how. */
+  readonly leftProof?: { readonly seed: number; readonly text: string } | undefined
   /** Lowest seed first. */
   readonly failures: readonly Outcome[]
 }
@@ -70,6 +74,7 @@ export const addSums = (a: Sum, b: Sum): Sum => ({
   unknown: a.unknown + b.unknown,
   hash: (a.hash ^ b.hash) >>> 0,
   recoveryShare: Math.max(a.recoveryShare, b.recoveryShare),
+  leftProof: (b.leftProof?.seed ?? Infinity) < (a.leftProof?.seed ?? Infinity) ? b.leftProof : a.leftProof,
   failures: [...a.failures, ...b.failures].sort((one, other) => one.seed - other.seed),
 })
 
@@ -213,6 +218,7 @@ export async function runSeeds({ search, from, count, keepsGoing }: Order): Prom
       unknown: result.outcome === 'unknown' ? 1 : 0,
       hash: (Number.parseInt(result.traceHash, 16) + seed) >>> 0,
       recoveryShare: result.recoveryShare,
+      leftProof: result.leftProof === undefined ? undefined : { seed, text: result.leftProof },
       failures: result.outcome === 'fail' ? [result] : [],
     })
   }

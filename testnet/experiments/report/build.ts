@@ -203,6 +203,7 @@ export function buildReport(
     run: factsOf(run),
     findings,
     unfinished: [...eventsOf(run, 'unfinished')].map(({ what }) => what),
+    leftProof: [...eventsOf(run, 'leftProof')].map(({ node, text }) => `${node} ${text}`)[0],
     expectations,
     phases: [...eventsOf(run, 'phase')].map(({ phase, at }) => ({ phase, atMs: at })),
     faults,

@@ -95,6 +95,7 @@ export function warningsOf(report: ExperimentReport): string[] {
   if (load && load.sent < sentShareMin * load.offered)
     warnings.push(`The load was not reached: ${countText(load.sent)} of ${countText(load.offered)} purchases were sent`)
   warnings.push(...onceEach(unfinished.map(shortened)).map(what => `At the end, ${what}`))
+  if (report.leftProof) warnings.push(`The variant has left the proof: ${report.leftProof}`)
   if (engine === 'real' && manifest.network.syncTime !== undefined)
     warnings.push('Only a simulation takes network.syncTime: writes took as long as this disk needs')
   const unchecked = findings.filter(({ verdict, evidence }) => verdict === 'idle' && evidence[0])

@@ -309,20 +309,26 @@ export const consensusBugs: readonly ConsensusBug[] = [
   {
     name: 'rejoins-at-once',
     summary: 'a validator that may rejoin does not wait for a later block',
-    patches: [never('consensus/restart.ts', 'finalView(core) <= core.suspendedView')],
+    patches: [
+      change(
+        'consensus/rejoin.ts',
+        '  const final = finalView(core)',
+        '  const final = BUG ? Infinity : finalView(core)',
+      ),
+    ],
     wish: { fault: 'loseStore', kind: 'sieved' },
   },
   {
-    name: 'rejoins-from-tip',
-    summary: 'a validator that rejoins may sign in views that were decided long ago',
+    name: 'rejoins-by-held-votes',
+    summary: 'a validator rejoins once a view is final beyond those of its votes that others happen to hold',
     patches: [
       change(
-        'consensus/restart.ts',
-        'core.signFrom = core.view',
-        'core.signFrom = BUG ? finalView(core) + 1 : core.view',
+        'consensus/rejoin.ts',
+        '  const passed =',
+        '  if (lostView > 0 && isPastHeldVotes && BUG) return true\n  const passed =',
       ),
     ],
-    wish: { fault: 'loseStore', kind: 'long' },
+    wish: { fault: 'loseStore', kind: 'sieved' },
   },
   {
     name: 'proposed-record-not-taken-up',

@@ -45,9 +45,12 @@ export function drawChanges(seed: number, wish: Wish = {}): Scenario {
     ...(base.bankEnds?.bytesPerDay && { bankEnds: { ...base.bankEnds, bytesPerDay: 20_000 } }),
     healMs: base.healMs + 2 * steps.length * timing.timeoutMs,
     faults: [
-      ...base.faults.map(fault =>
-        fault.type === 'loseStore' && random.chance(0.7) ? atSeal(random, base, fault, steps) : fault,
-      ),
+      ...base.faults.map(drawn => {
+        // a later list may tolerate no fault
+        const fault = drawn.type === 'vanish' ? { ...drawn, next: undefined } : drawn
+        const isLoss = fault.type === 'loseStore' || fault.type === 'vanish'
+        return isLoss && random.chance(0.7) ? atSeal(random, base, fault, steps) : fault
+      }),
       ...upTo(random.below(5)).map(() => {
         const type = random.pick(['crash', 'crashAtStep', 'crashAtStep', 'cut', 'breakLink'] as const)
         return atSeal(random, base, drawFault(random, type, 0, nodes), steps)

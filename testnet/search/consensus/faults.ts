@@ -14,6 +14,7 @@ export class FaultInjector {
   /** Validators that lost their store, and those of them that an operator lets rejoin. */
   readonly #lost = new Set<Validator>()
   readonly #toRejoin = new Set<Validator>()
+  readonly #marked = new Set<Validator>()
   readonly #jumpedMs = new Map<Validator, number>()
 
   constructor(world: World, scenario: Scenario) {
@@ -90,7 +91,7 @@ export class FaultInjector {
         break
       }
       case 'vanish':
-        this.#vanish(validators[fault.node]!, fault.lastsMs)
+        this.#vanish(fault)
         break
       case 'loseStore': {
         const validator = validators[fault.node]!
@@ -150,33 +151,30 @@ export class FaultInjector {
     this.#lost.add(validator)
   }
 
-  #vanish(validator: Validator, unheardMs: number): void {
-    const isKnown = (): boolean => validator.lastSigned.view > 0 && this.#isRemembered(validator)
-    this.#when(isKnown, () => {
-      const outgoing = this.#linksOf(validator).filter(([from]) => from === validator)
-      this.#later(unheardMs, () => this.#replaceMachine(validator))
-      this.#cut(outgoing, unheardMs)
-    })
-  }
-
-  /** Lets it rejoin once another validator has a later block, without waiting for its own catch-up. */
-  #replaceMachine(validator: Validator): void {
-    this.#replaceStore(validator)
-    const { view } = validator.lastSigned
-    const isPassed = (): boolean => this.#world.validators.some(({ finalView }) => finalView > view)
-    const isSuspended = (): boolean => validator.signing === 'suspended'
-    this.#when(isPassed, () => {
-      validator.start()
-      this.#when(isSuspended, () => {
-        this.#toRejoin.add(validator)
-        void this.#rejoin(validator)
-      })
-    })
+  /** Takes the store whatever others know of its votes, and repairs the loss as docs/operating/recovery.md says. */
+  #vanish({ node, next, isOld, ...fault }: Extract<Fault, { type: 'vanish' }>): void {
+    const { validators, links } = this.#world
+    const validator = validators[node]!
+    const backup = isOld ? validator.backup() : undefined
+    const outgoing = this.#linksOf(validator).filter(([from]) => from === validator)
+    const isDue = (): boolean =>
+      !fault.asLeader || (validator.lastSigned.hasProposed && validator.lastSigned.view === validator.view)
+    const lose = (): void => {
+      const { view } = validator.lastSigned
+      this.#replaceStore(validator, backup)
+      for (const [from, to] of outgoing) links.heal(from, to)
+      this.#toRejoin.add(validator)
+      void this.#rejoin(validator)
+      const votesAgain = (): boolean => validator.lastSigned.view > view
+      if (next !== undefined) this.#when(votesAgain, () => this.#vanish({ ...fault, node: next }))
+    }
+    for (const [from, to] of outgoing) links.cut(from, to)
+    this.#later(fault.lastsMs, () => this.#when(isDue, lose))
   }
 
   /**
-   * Returns whether a validator runs, and others remember what it signed last. The protocol can detect a lost store
-   * only then.
+   * Returns whether a validator runs, and others remember what it signed last. Only then is a loss sure to be detected
+   * that no operator has marked.
    */
   #isRemembered(validator: Validator): boolean {
     if (!validator.incarnation) return false
@@ -194,6 +192,7 @@ export class FaultInjector {
   }
 
   async #rejoin(validator: Validator): Promise<void> {
+    this.#marked.add(validator)
     validator.crash(false)
     await validator.allowRejoin()
     this.#world.scheduler.after(10, undefined, () => validator.start())
@@ -204,9 +203,7 @@ export class FaultInjector {
     const { validators, links, scheduler } = this.#world
     this.#isOver = true
     scheduler.note('faults end')
-    // Permit rejoining again: the first start uses a permission up, and the validator may have crashed before it could
-    // sign.
-    for (const validator of this.#toRejoin) await this.#rejoin(validator)
+    for (const validator of this.#toRejoin.difference(this.#marked)) await this.#rejoin(validator)
     for (const validator of validators) {
       validator.jumpClock(-(this.#jumpedMs.get(validator) ?? 0))
       validator.incarnation?.endAfter(Number.POSITIVE_INFINITY)

@@ -39,13 +39,23 @@ export type Fault = { readonly at: number; readonly lastsMs: number; readonly se
   | { readonly type: 'breakLink'; readonly nodes: readonly [number, number] }
   | { readonly type: 'slow'; readonly from: number; readonly to: number; readonly extraMs: number }
   | { readonly type: 'jumpClock'; readonly node: number; readonly ms: number }
-  /** The store becomes an old copy of itself, or empty. An operator lets the node rejoin at the end of the fault, or never. */
+  /**
+   * The store becomes an old copy of itself, or empty, and the node starts on it. An operator lets it rejoin at the end of
+   * the fault, or never.
+   */
   | { readonly type: 'loseStore'; readonly node: number; readonly isEmpty: boolean; readonly rejoins: boolean }
   /**
-   * No message of the node arrives while this lasts, and then it loses its store. It rejoins once a later block is
-   * final.
+   * No message of the node arrives while this lasts. Its store then becomes empty or an old copy, which an operator marks
+   * before the next start. Once the node votes again, the same happens to the node `next`.
    */
-  | { readonly type: 'vanish'; readonly node: number }
+  | {
+      readonly type: 'vanish'
+      readonly node: number
+      readonly isOld?: boolean
+      /** It lasts until the node has proposed. The others are then still in that view when the node is back. */
+      readonly asLeader?: boolean
+      readonly next?: number | undefined
+    }
 )
 
 /** A bank's next record, and which validators get it from the bank. */
@@ -141,7 +151,7 @@ export const nodesOf = ({ validators, changes }: Scenario): number => validators
 export const hasBrokenSequences = ({ submissions }: Scenario): boolean =>
   submissions.some(({ tangle, sends }) => tangle || sends)
 
-/** Returns the validators that lose their stores. */
+/** Returns the validators that lose their stores, without those that only take another's turn at it. */
 export const losersOf = ({ faults }: Pick<Scenario, 'faults'>): number[] =>
   faults.flatMap(fault => (fault.type === 'loseStore' || fault.type === 'vanish' ? fault.node : []))
 
@@ -184,7 +194,23 @@ const kinds = { plain: drawPlain, sieved: drawFiltered, long: drawLong, quiet: d
 export function drawScenario(seed: number, wish: Wish = {}): Scenario {
   const all = Object.values(kinds)
   const draw = wish.kind ? kinds[wish.kind] : all[Math.floor(seed / 1_000_000) % all.length]!
-  return draw(seed, wish)
+  return withMarkedLosses(seed, draw(seed, wish))
+}
+
+/** Turns half of the lost stores into losses that come at any moment, and that an operator marks. */
+function withMarkedLosses(seed: number, scenario: Scenario): Scenario {
+  const random = new Random(seed).fork(23)
+  const { validators, healMs } = scenario
+  const faults = scenario.faults.map((fault): Fault => {
+    if (fault.type !== 'loseStore' || random.chance(0.5)) return fault
+    const { at, node, isEmpty } = fault
+    // With f = 1, all others are sound, and so any of them may take its turn as the faulty one.
+    const hasNext = faultsTolerated(validators) === 1 && random.chance(0.5)
+    const next = hasNext ? (node + random.between(1, validators - 1)) % validators : undefined
+    const lastsMs = random.below(random.pick([20, 200, healMs / 2]))
+    return { type: 'vanish', at, lastsMs, node, isOld: !isEmpty, asLeader: random.chance(0.5), next }
+  })
+  return { ...scenario, faults }
 }
 
 const leftAlone = ({ timing }: Scenario) => ({ isLeftAlone: true, timing: { ...timing, idleMs: 3_600_000 } })
@@ -213,11 +239,7 @@ function drawLong(seed: number, wish: Wish): Scenario {
   const plain = drawPlain(seed, { ...(wish.fault || wish.isWrong ? {} : theme), isSlow: false, ...wish })
   const stretch = 4
   const healMs = stretch * plain.healMs
-  const faults = plain.faults.map((fault): Fault => {
-    const at = stretch * fault.at
-    if (fault.type !== 'loseStore' || random.chance(0.3)) return { ...fault, at }
-    return { type: 'vanish', at, lastsMs: random.below(healMs / 2), node: fault.node }
-  })
+  const faults = plain.faults.map((fault): Fault => ({ ...fault, at: stretch * fault.at }))
   const nodes = [...Array(plain.validators).keys()]
   const count = random.between(40, 100)
   const work = Array.from({ length: count }, (_, at) => ({
@@ -346,7 +368,6 @@ function drawFaults(
   wished: Wish['fault'],
 ): Fault[] {
   const faults: Fault[] = losesStore.map(node => {
-    // The loss waits until others remember what the validator signed last.
     const at = random.below(until / 3)
     const lastsMs = random.between(200, 1000)
     return { type: 'loseStore', at, lastsMs, node, isEmpty: random.chance(0.5), rejoins: random.chance(0.7) }

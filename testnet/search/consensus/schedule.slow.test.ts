@@ -3,6 +3,7 @@ import { describe, expect, test } from 'vitest'
 import { adversaryNames } from '../../../consensus/adversaries/index.ts'
 import { faultsTolerated } from '../../../proto/chain.ts'
 import { hasLink, reachedFrom } from '../../network/fault-proxy/topology.ts'
+import { knownSeedOf } from '../renewal/consensus.ts'
 import { type Outcome, play, runSeed, type Search } from '../seeds.ts'
 import { drawChanges } from './changes.ts'
 import { faultyLeaders } from './liveness.ts'
@@ -127,11 +128,11 @@ describe('slow links', () => {
 
 const renewal = 'if you have changed what validators do or what seeds draw, run: npm run renew'
 
-test.for(Object.entries(knownSeeds))('the planted bug %s is found', async ([bug, { seed, rule }]) => {
-  const { violations, scenario } = await run(seed, { bug })
-  expect(violations[0]?.invariant, renewal).toBe(rule)
+test.for(Object.entries(knownSeeds))('the planted bug %s is found', async ([bug, known]) => {
+  const outcome = await run(known.seed, { bug })
+  expect(knownSeedOf(outcome), renewal).toEqual(known)
   // a bug may ask for another schedule than the seed's own
-  expect((await play(seed, scenario!)).violations).toEqual([])
+  expect((await play(known.seed, outcome.scenario!)).violations).toEqual([])
 })
 
 test('a seed gives one trace, on every machine, whether it is printed or not', async () => {

@@ -8,6 +8,9 @@
 // Two checks are stricter than in experiments. Validators that all skip a check still agree, so I1 also validates each
 // final block: its network, its time, its parent's outcome, and that no record occurs twice. And a validator that
 // rejoins breaks I7 as soon as it may sign in a view in which its lost store has signed.
+//
+// The first step that the proof's model forbids is the last violation, `model`. The schedule goes on after it, so that the
+// other checks show what harm it does.
 import { isAdversaryName } from '../../../consensus/adversaries/index.ts'
 import { createAgreement } from '../../../consensus/invariants/agreement.ts'
 import { createClosings, createEpochs } from '../../../consensus/invariants/epochs.ts'
@@ -15,6 +18,7 @@ import type { Invariant, Observed, Violation } from '../../../consensus/invarian
 import { createOutcomes } from '../../../consensus/invariants/outcomes.ts'
 import { createValidity } from '../../../consensus/invariants/validity.ts'
 import { createVotes } from '../../../consensus/invariants/votes.ts'
+import { Conformance } from '../../../consensus/model/conformance.ts'
 import { viewOf } from '../../../consensus/state.ts'
 import type { CoreEvent, Message } from '../../../consensus/types.ts'
 import type { InjectedMachineFor } from '../../../node/validator/replica/fault-injection.ts'
@@ -44,6 +48,8 @@ export interface ScheduleResult {
   /** Unknown if nothing was final before the faults ended, or no charter was proposed, so that nothing was put to the test. */
   readonly outcome: 'pass' | 'fail' | 'unknown'
   readonly violations: readonly Violation[]
+  /** The first step of a variant that the proof's model forbids. That is no violation. */
+  readonly leftProof: string | undefined
   readonly traceHash: string
   readonly events: number
   /** The highest among honest validators. */
@@ -61,6 +67,9 @@ export type Print = (line: string) => void
 
 const eventsMax = 2_000_000
 
+/** The reports may come after the first of these blocks is final. */
+const rejoinBlocks = 2
+
 export const runSchedule = (
   seed: number,
   scenario: Scenario,
@@ -73,6 +82,7 @@ class Schedule implements World {
   readonly genesis: Genesis
   readonly validators: readonly Validator[]
   readonly links: Links
+  readonly model = new Conformance((node, text) => this.#leaveModel(`n${node} ${text}`))
   readonly #seed: number
   readonly #scenario: Scenario
   readonly #print: Print | undefined
@@ -80,10 +90,13 @@ class Schedule implements World {
   readonly #violations: Violation[] = []
   readonly #words = new Words()
   readonly #faults: FaultInjector
+  /** Records of a bank that submits only after the faults. */
+  readonly #probes: SignedRecord[] = []
   readonly #succession: Succession | undefined
   #filter: MessageFilter | undefined
   #phase: 'faults' | 'alone' | 'recovery' = 'faults'
   #isCaught = false
+  #leftModel: Violation | undefined
   /** Views in which an honest validator has skipped a sound leader for a penalty, since the faults ended. */
   readonly #penalisedViews = new Set<number>()
   /** Up to this view, the sides have come together again. */
@@ -206,6 +219,12 @@ class Schedule implements World {
     this.#print?.(`VIOLATION of ${invariant}: ${text}`)
   }
 
+  #leaveModel(text: string): void {
+    if (this.#leftModel) return
+    this.#leftModel = { invariant: 'model', at: Math.round(this.scheduler.now), text }
+    this.#print?.(`LEAVES the model: ${text}`)
+  }
+
   async run(): Promise<ScheduleResult> {
     const { healMs, twins, skewMs } = this.#scenario
     const records: SignedRecord[] = []
@@ -216,7 +235,9 @@ class Schedule implements World {
         validator.jumpClock((skewMs[validator.index] ?? 0) + (isSecond ? 1 : 0))
         validator.start()
       }
-      records.push(...this.#submitAll(), new Bank(genesisHash(this.genesis), banks).publish())
+      records.push(...this.#submitAll())
+      const prober = new Bank(genesisHash(this.genesis), banks)
+      this.#probes.push(...Array.from({ length: 1 + rejoinBlocks }, () => prober.publish()))
       this.#faults.schedule()
       this.#succession?.submitOnAndOn(
         () => this.#lasting(),
@@ -290,12 +311,12 @@ class Schedule implements World {
     )
   }
 
-  /** Returns how long it took until all sound validators had a new record final and could sign, and how long it may take. */
+  /** Returns how long it took until all sound validators had a new record final, and how long it may take. */
   async #recover(records: SignedRecord[]): Promise<{ recoveryMs: number | undefined; boundMs: number }> {
     const { banksRepeat, validators } = this.#scenario
     const sound = this.#lasting().filter(one => this.#succession?.stays(one) ?? true)
     let timeouts = new HealingTimeouts(sound, validators)
-    const probe = records.pop()!
+    const probe = this.#probes.shift()!
     this.#filter = undefined
     this.scheduler.after(0, undefined, () => void this.#faults.endAll())
     this.#phase = 'alone'
@@ -312,8 +333,7 @@ class Schedule implements World {
       random.pick(sound).submit(probe.bytes, random.chance(0.5))
     })
     const isSound = (one: Validator): boolean =>
-      one.hasDecided(probe.digest) &&
-      (one.signing === 'may' || one.signing === 'observer' || this.#faults.mayStaySuspended(one))
+      one.hasDecided(probe.digest) && (one.takesPart || this.#faults.hasLostStore(one))
     const isOver = (): boolean => {
       timeouts.follow()
       return this.#violations.length > 0 || sound.every(isSound)
@@ -324,12 +344,25 @@ class Schedule implements World {
     if (end === 'time') end = await runToBound()
     if (end === 'done') {
       const recoveryMs = Math.round(this.scheduler.now - now)
+      await this.#awaitRejoins(sound, boundMs)
       if (hasBrokenSequences(this.#scenario)) await this.#rest(sound, 4 * boundMs)
       return { recoveryMs, boundMs }
     }
     const late = `not decided everywhere within ${boundMs} ms of the end of all faults`
     this.#stuck(end === 'events' ? 'too many events' : late, sound, one => one.hasDecided(probe.digest))
     return { recoveryMs: undefined, boundMs }
+  }
+
+  /** I9: a validator that may rejoin does so once further blocks are final, whatever liars report. */
+  async #awaitRejoins(sound: readonly Validator[], boundMs: number): Promise<void> {
+    const isBack = (one: Validator): boolean => one.takesPart || this.#faults.mayStaySuspended(one)
+    const isDone = (): boolean => this.#violations.length > 0 || sound.every(isBack)
+    for (const { bytes } of this.#probes) {
+      if (isDone()) return
+      for (const one of sound) one.submit(bytes, false)
+      await this.scheduler.run({ until: this.scheduler.now + boundMs, isDone, eventsMax })
+    }
+    if (!isDone()) this.#stuck(`not rejoined after ${rejoinBlocks} more records`, sound, isBack)
   }
 
   /** I9 for each charter that is still to come. Returns whether all sound nodes have all of them. */
@@ -376,10 +409,13 @@ class Schedule implements World {
     isTested: boolean,
     recovery: { recoveryMs: number | undefined; boundMs: number } | undefined,
   ): ScheduleResult {
+    const isVariant = this.#scenario.variant !== undefined
+    if (this.#leftModel && !isVariant) this.#violations.push(this.#leftModel)
     return {
       seed: this.#seed,
       outcome: this.#violations.length > 0 ? 'fail' : isTested ? 'pass' : 'unknown',
       violations: this.#violations,
+      leftProof: isVariant ? this.#leftModel?.text : undefined,
       traceHash: this.scheduler.hash,
       events: this.scheduler.events,
       height: this.#height(),

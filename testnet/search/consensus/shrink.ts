@@ -103,7 +103,7 @@ function among(scenario: Scenario, validators: number): Scenario {
   const kept = <T>(record: Readonly<Record<number, T>>): Record<number, T> =>
     Object.fromEntries(Object.entries(record).filter(([node]) => isLeft(Number(node))))
   const concerns = (fault: Fault): number[] =>
-    Object.entries(fault).flatMap(([name, value]) => (/^(node|nodes|from|to)$/.test(name) ? value : []))
+    Object.entries(fault).flatMap(([name, value]) => (/^(node|nodes|next|from|to)$/.test(name) ? (value ?? []) : []))
   return {
     ...scenario,
     validators,

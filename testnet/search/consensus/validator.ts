@@ -1,5 +1,6 @@
 // A validator of a consensus simulation: a real replica with its ledger and store. Messages are passed on as objects, not as bytes.
 import type { Observed } from '../../../consensus/invariants/invariant.ts'
+import type { Conformance, Watcher } from '../../../consensus/model/conformance.ts'
 import type { Effect, HeldVotes, Message } from '../../../consensus/types.ts'
 import { viewTimeoutMs } from '../../../consensus/work.ts'
 import { withBatched } from '../../../node/ledger/leaves.ts'
@@ -17,7 +18,7 @@ import type { Epochs } from '../../../proto/charter/epochs.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import { peerIdOf } from '../../../proto/crypto/peer-id.ts'
 import type { Genesis } from '../../../proto/genesis.ts'
-import { epochOfView } from '../../../proto/views.ts'
+import { epochOfView, firstViewOf } from '../../../proto/views.ts'
 import type { FetchRequest, FetchResponse } from '../../../proto/wire/validator-messages.ts'
 import { worldFiles } from '../../simulated/files.ts'
 import type { Incarnation, Party, Scheduler } from '../../simulated/scheduler.ts'
@@ -31,6 +32,9 @@ export interface World {
   readonly genesis: Genesis
   readonly validators: readonly Validator[]
   readonly links: Links
+  /** Checks the steps of honest validators against the proof's model. */
+  readonly model: Conformance
+  isHonest(validator: Validator): boolean
   peersOf(validator: Validator): Peers
   /** Whether a message passes between two processes, or anything else while the sender is in this view. */
   connects(from: Validator, to: Validator, about: Message | number): boolean
@@ -57,7 +61,7 @@ export interface ValidatorOptions {
 }
 
 /**
- * What a validator has sent in the newest view in which it signed. A lost store is detected only if others hold that.
+ * What a validator has sent in the newest view in which it signed. An unmarked loss is detected only if others hold that.
  */
 interface LastSigned {
   readonly view: number
@@ -81,7 +85,9 @@ export class Validator implements End {
   readonly #folder: string
   /** Where its chain has answered each record and each token block of a batch. */
   readonly #answeredAt = new Map<Digest, string>()
+  #watcher: Watcher | undefined
   #home: Home | undefined
+  #isBeingMarked = false
   #height = 0
   #clockMs = 0
   #last: LastSigned = { view: 0, votes: new Set(), hasProposed: false }
@@ -104,7 +110,7 @@ export class Validator implements End {
 
   /** Starts from what the store holds. */
   start(): void {
-    if (this.incarnation) return
+    if (this.incarnation || this.#isBeingMarked) return
     const incarnation = this.party.start()
     this.incarnation = incarnation
     const fail = (error: unknown): void => this.#world.failed(this, error)
@@ -124,7 +130,7 @@ export class Validator implements End {
       name: `v${this.index}`,
       key: nodeKeyOf(this.index, false),
       nextKey: nodeKeyOf(this.index, true),
-      injectedFor: this.#options.injected,
+      injectedFor: this.#watched(),
       peers: this.#world.peersOf(this),
       observe: effect => this.#observe(effect),
       wrote: () => {},
@@ -151,6 +157,19 @@ export class Validator implements End {
     await replica.start()
     links.changed(this)
     replica.connected()
+  }
+
+  /** Returns what takes the core's place. The model watches it, if this validator is honest. */
+  #watched(): InjectedMachineFor | undefined {
+    const [world, { injected }] = [this.#world, this.#options]
+    if (!world.isHonest(this)) return injected
+    const liarsIn = (epoch: number): boolean[] =>
+      this.listAt(firstViewOf(epoch)).map(index => !world.isHonest(world.validators[index]!))
+    this.#watcher ??= world.model.watcherOf(this.position, liarsIn)
+    return (machine, config, restored) => {
+      const inner = injected?.(machine, config, restored) ?? { machine }
+      return { ...inner, machine: this.#watcher!.watch(inner.machine, config, restored) }
+    }
   }
 
   /** Ends the process at once. A power loss also discards what was not synced. */
@@ -193,11 +212,13 @@ export class Validator implements End {
     this.#see({ type: 'forgets' })
   }
 
-  /** An operator allows the store to sign again, although it lost votes. */
-  async allowRejoin(): Promise<void> {
+  /** An operator runs `node rejoin`. No other fault's end starts the validator meanwhile. */
+  async allowRejoin(anyway = false): Promise<void> {
+    this.#isBeingMarked = true
     const { database } = await openHome(this.#folder, this.#world.genesis)
-    await database.write([allowRejoin()])
+    await database.write(allowRejoin(database, anyway))
     await database.close()
+    this.#isBeingMarked = false
   }
 
   /**
@@ -310,10 +331,6 @@ export class Validator implements End {
     return this.replica?.core.view ?? 0
   }
 
-  get finalView(): number {
-    return this.replica?.executor.tip.block.header.view ?? 0
-  }
-
   get height(): number {
     return this.#height
   }
@@ -326,6 +343,10 @@ export class Validator implements End {
     return this.replica?.core.signing ?? 'down'
   }
 
+  get takesPart(): boolean {
+    return this.signing === 'may' || this.signing === 'observer'
+  }
+
   get hasWork(): boolean {
     return this.replica !== undefined && this.replica.core.pending.size > 0
   }
@@ -336,6 +357,7 @@ export class Validator implements End {
   }
 
   #see(observed: Observed, to?: number): void {
+    this.#watcher?.observe(observed)
     this.#world.observe(this, observed, to)
   }
 
@@ -383,6 +405,7 @@ export class Validator implements End {
   }
 
   #observe(effect: Effect): void {
+    this.#watcher?.performs()
     if (effect.type === 'evidence')
       this.#see({ type: 'accuses', validator: this.listAt(this.view)[effect.evidence.validator]! })
     else if (effect.type === 'commit' && effect.closing?.length)

@@ -89,7 +89,7 @@ export class Words {
       case 'maySign':
         return `may sign from ${viewText(event.fromView)}`
       case 'suspended':
-        return `is suspended: others hold its votes of ${viewText(event.view)}`
+        return `is suspended: ${event.view ? `others hold its votes of ${viewText(event.view)}` : 'marked as lost'}`
       case 'outcomeDiffers':
         return `stops: own outcome of ${this.#nameOf(event.digest)}`
       case 'split':

@@ -6,6 +6,7 @@ import type { Invariant, Observed } from '../../../consensus/invariants/invarian
 import { createOutcomes } from '../../../consensus/invariants/outcomes.ts'
 import { createValidity } from '../../../consensus/invariants/validity.ts'
 import { createVotes } from '../../../consensus/invariants/votes.ts'
+import { Conformance } from '../../../consensus/model/conformance.ts'
 import type { CoreEvent } from '../../../consensus/types.ts'
 import { KeyedMutex } from '../../../node/platform/runtime/mutex.ts'
 import type { InjectedMachineFor } from '../../../node/validator/replica/fault-injection.ts'
@@ -88,6 +89,8 @@ export class Cluster implements Processes {
       get links(): Links {
         return cluster.lines.links
       },
+      model: new Conformance((position, text) => this.#leftModel(nameAt(position), text)),
+      isHonest: ({ position }) => this.isHonest(nameAt(position)),
       peersOf: own => network!(own),
       connects: () => true,
       observe: (node, observed) => this.#observe(node, observed),
@@ -268,6 +271,11 @@ export class Cluster implements Processes {
       const shows = name as InvariantId
       if (text) this.#once(name, { type: 'bug', node: nameAt(position), text, shows, view: viewOf(observed) })
     }
+  }
+
+  /** A user's variant may have other rules than the proof. The shipped ones may not. */
+  #leftModel(node: string, text: string): void {
+    this.#once('model', { type: this.#manifest.network.variant ? 'leftProof' : 'bug', node, text })
   }
 
   #reported(node: string, event: CoreEvent): void {

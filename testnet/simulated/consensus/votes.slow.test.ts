@@ -68,6 +68,14 @@ test.for([
   expect(evidenceOf(report.diagram)).toEqual(['I7', 'v2 to v1,v3', 'v2 to v4'])
 })
 
+test('a variant that leaves the proof and breaks no rule gets a note, and passes', async () => {
+  const { report } = await run({ variant: fixture('hasty') })
+  expect([report.outcome, report.warnings]).toEqual([
+    'pass',
+    [expect.stringMatching(/^The variant has left the proof: v\d signs nullify in view 1000000 against rule 6a/)],
+  ])
+})
+
 test('a validator that has lost votes from its store is drawn in the view of those votes', async () => {
   const faults = [{ at: '100ms', for: '100ms', kill: { nodes: ['v1', 'v2'] } }]
   const { report, history } = await run({ variant: fixture('forgetful') }, { faults })

@@ -2,6 +2,7 @@
 // meanwhile.
 import { type AdversaryName, adversaryNames } from '../../../../consensus/adversaries/index.ts'
 import type { Observed } from '../../../../consensus/invariants/invariant.ts'
+import { Conformance } from '../../../../consensus/model/conformance.ts'
 import type { Message } from '../../../../consensus/types.ts'
 import { MupibError } from '../../../../proto/errors.ts'
 import { type Genesis, genesisHash } from '../../../../proto/genesis.ts'
@@ -25,6 +26,7 @@ class Stage implements World {
   readonly genesis: Genesis
   readonly validators: readonly Validator[]
   readonly links: Links
+  readonly model = new Conformance((node, text) => this.failed(this.validators[node]!, new Error(`n${node} ${text}`)))
   readonly words = new Words()
   readonly charters = new Charters()
   readonly backups = new Map<string, ReturnType<Validator['backup']>>()
@@ -62,6 +64,8 @@ class Stage implements World {
   }
 
   peersOf = (validator: Validator) => peersOf(validator, this)
+
+  isHonest = ({ index }: Validator): boolean => String(index) !== this.#liar
 
   connects({ index: from }: Validator, { index: to }: Validator, about: Message | number): boolean {
     return typeof about === 'number' || !this.losses.some(loses => loses(from, to, about))
@@ -170,12 +174,12 @@ const commands: Readonly<Record<string, Command>> = {
   crash(stage, nodes) {
     for (const validator of named(stage, nodes)) validator.crash(true)
   },
-  /** restart 1 2 [from=BACKUP | from=nothing] [rejoin=yes] */
+  /** restart 1 2 [from=BACKUP | from=nothing] [rejoin=yes | rejoin=anyway] */
   async restart(stage, nodes, options) {
     const from = options.get('from')
     for (const validator of named(stage, nodes)) {
       if (from !== undefined) validator.replaceStore(stage.backups.get(from))
-      if (options.has('rejoin')) await validator.allowRejoin()
+      if (options.has('rejoin')) await validator.allowRejoin(options.get('rejoin') === 'anyway')
       validator.start()
     }
   },
