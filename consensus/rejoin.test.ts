@@ -187,6 +187,17 @@ describe('a validator that may rejoin', () => {
     expect(lone.core.signing).toBe('suspended')
     expect(eventsIn(lone.feed({ type: 'peersAsked' }))).toContainEqual({ type: 'maySign', fromView: 1 })
   })
+
+  test('stays marked as the only one, until it has decided a block of an epoch that goes on', () => {
+    const lone = new Lone({ validators: 1, restored: marked() })
+    const seals = [certificate('finalize', one)]
+    const inNextEpoch = () => new Lone({ seals, restored: restoredAfter(lone.core, tipOf(one)) }).core.signing
+    expect([lone.core.signing, inNextEpoch(), written(lone)]).toEqual(['may', 'suspended', []])
+    lone.work(1)
+    lone.feed({ type: 'built', view: 1, parent: genesis.block.digest, records: [record(1)] })
+    expect(inNextEpoch()).toBe('may')
+    expect(written(lone)).toContainEqual({ type: 'signFrom', view: 2 })
+  })
 })
 
 test('a suspended validator does not rejoin without its operator', () => {
@@ -218,17 +229,23 @@ describe('a report', () => {
 describe('a validator that may rejoin anyway', () => {
   const anyway = view => ({ ...marked(view), anyway: true })
 
-  test('waits only for a view beyond the votes that others hold, and signs in no view that is decided by then', () => {
+  test('waits only until it is beyond the votes that others hold, and signs in no view that it has passed', () => {
     const lone = new Lone({ restored: anyway(2) })
-    reach(lone, two)
+    reach(lone, one)
     expect(lone.core.signing).toBe('suspended')
     lone.feed({ type: 'advanced', tip: tipOf(three), certificate: certificate('finalize', child(three, 9)) })
     expect(lone.core.signing).toBe('may')
     expect(votesIn(lone.certificate('notarize', child(three, 5)))).toEqual([])
   })
 
-  test('signs as after any start if the mark was a mistake', () => {
-    const lone = new Lone({ restored: anyway(0), mayNotSignYet: true })
+  test('needs no final block for that', () => {
+    const lone = new Lone({ restored: anyway(2) })
+    lone.certificate('nullify', 2)
+    expect(eventsIn(lone.log)).toContainEqual({ type: 'maySign', fromView: 3 })
+  })
+
+  test('still waits for the reports of held votes', () => {
+    const lone = new Lone({ restored: { rejoin: true, anyway: true }, mayNotSignYet: true })
     lone.propose(one)
     lone.feed({ type: 'heldVotes', from: 1, held: undefined })
     expect(votesIn(lone.log)).toEqual([])

@@ -10,6 +10,9 @@
 //
 // Limit: The other validators must be a quorum without the rejoining one. If they are not, an operator can let it rejoin
 // `anyway`. It may then contradict a lost vote, and counts as faulty for the rest of the epoch.
+//
+// Limit: A validator that replays earlier epochs counts as faulty in each, until it has that epoch's seal. Where f of the
+// keys already lie, retired ones included, it should start from a snapshot.
 import { type Core, finalView } from './state.ts'
 
 /**
@@ -33,10 +36,16 @@ export function takeReportedView(core: Core, from: number, view: number): void {
 /** Returns whether a suspended node may sign again, once q − 1 others have reported the votes that they hold of it (8a). */
 export function mayRejoin(core: Core, lostView: number): boolean {
   if (!core.rejoin) return false
+  // If a quorum is everybody, one honest validator with its store prevents a fork, and the view may need this node's vote.
+  if (core.anyway) return core.view > lostView || core.quorum === core.config.validators
   const final = finalView(core)
-  const isPastHeldVotes = lostView === 0 || final > lostView
-  // If a quorum is everybody, one honest validator with its store prevents a fork, and no view is decided meanwhile.
-  if (core.anyway) return isPastHeldVotes || core.quorum === core.config.validators
   const passed = [...core.reportedViews.values()].filter(view => view < final)
-  return isPastHeldVotes && passed.length >= core.quorum - 1
+  return passed.length >= core.quorum - 1 && (lostView === 0 || final > lostView)
 }
+
+/**
+ * Returns whether a node that has rejoined may forget that it was suspended. An epoch's only validator has needed no
+ * report, and may be replaying an epoch that has ended. So it stays marked for later ones until it has decided a block itself.
+ */
+export const hasRejoined = (core: Core): boolean =>
+  core.signing === 'may' && (core.config.validators > 1 || finalView(core) >= core.firstSigned)

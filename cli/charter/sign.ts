@@ -60,6 +60,14 @@ export function checkReady(status: ValidatorStatus, { charter, epochs }: Draft, 
     throw new MupibError('too_early', `${name} is ${status.state}, so it could not vote under the charter`, {
       hint: '"mupib node status" says why; repeat this once it votes',
     })
+  if (status.state === 'standby' && status.mayRejoin !== undefined)
+    throw new MupibError(
+      'too_early',
+      `the store of ${name} is marked as lost, so it could not vote under the charter`,
+      {
+        hint: 'a standby has no votes to lose: stop it, run "mupib node rejoin --anyway", start it, and repeat this',
+      },
+    )
   if (!keys.every(({ publicKey }) => Array.isArray(publicKeys) && publicKeys.includes(toHex(publicKey))))
     throw new MupibError('too_early', `${name} runs without the key that the charter names`, {
       hint: 'restart it, so that it reads "nextKey" of its config',

@@ -52,10 +52,11 @@ it.each([
   expect(await restored()).toMatchObject(result === 'allowed' ? marked : { rejoin: false, journal: [] })
 })
 
-it('rejoin without --anyway takes back an earlier one with it', async () => {
-  for (const options of [['--anyway'], []]) {
+it('rejoin with and without --anyway take each other back', async () => {
+  for (const options of [[], ['--anyway'], []]) {
     expect(await run('node', 'rejoin', '--yes', '--config', network.config, ...options)).toMatchObject({ exitCode: 0 })
-    expect(await restored()).toMatchObject({ rejoin: true, anyway: options.length > 0 })
+    const anyway = options.length > 0
+    expect(await restored()).toMatchObject({ rejoin: true, anyway, journal: anyway ? [] : [{ type: 'suspended' }] })
   }
 })
 

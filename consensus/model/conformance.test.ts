@@ -40,6 +40,14 @@ test('a vote that was written binds its signer, although the process died before
   expect(broken[0]).toMatch(/^goes on without a vote of view 1 against rule 8c: /)
 })
 
+test('a store that is suspended at its start may lack votes', () => {
+  const { broken, watcher, startAndVote } = watched()
+  startAndVote([], one)
+  watcher.performs()
+  startAndVote([{ type: 'suspended', view: 0 }], rival)
+  expect(broken).toEqual([])
+})
+
 test('a validator that signs on a replaced store breaks rule 8c', () => {
   const { broken, watcher, startAndVote } = watched()
   startAndVote([], one)

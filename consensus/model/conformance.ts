@@ -114,7 +114,7 @@ export class Watcher {
 
 /** A node as one validator of one epoch. */
 class Seat {
-  /** Its store was replaced, and it has not begun to sign since. */
+  /** Its store was replaced, and it has signed nothing since. */
   isReplaced = false
   readonly #run: EpochRun
   readonly #config: CoreConfig
@@ -156,15 +156,16 @@ class Seat {
     this.#unwritten = []
   }
 
-  watch(machine: Machine, { tip, certificate, anyway }: Restored, stored: ReadonlySet<string>): Machine {
+  watch(machine: Machine, { tip, certificate, journal, anyway }: Restored, stored: ReadonlySet<string>): Machine {
     const [run, { self }] = [this.#run, this.#config]
     if (anyway) run.take([self, 'turnByzantine'])
     this.#lastCommit = undefined
     if (tip.block.header.view <= run.base) run.numbers.set(tip.block.digest + tip.outcome, 0)
     else this.commit(tip.block, tip.outcome, certificate!)
     const lost = this.#lostView(stored)
+    // The store is still suspended if the process died before it had written its rejoin.
+    if (this.#state.isSuspended || journal.some(({ type }) => type === 'suspended')) this.#suspend()
     // A replaced store may still be found out by the reports that the core asks for first (8a).
-    if (this.#state.isSuspended) this.#suspend()
     else this.#restart(this.#lastCommit?.[2] ?? 0, this.isReplaced ? 0 : lost)
     const executing = new Map<string, Block>()
     return {
@@ -225,7 +226,6 @@ class Seat {
   #beginSigning(lost: number): void {
     if (this.#state.isSuspended) this.#take([this.#config.self, 'rejoin'], 'rejoins')
     else this.#restart(Number(this.#state.tip), lost)
-    this.isReplaced = false
   }
 
   /** A signature that is sent again is no step. */
@@ -234,6 +234,7 @@ class Seat {
     if (this.#signed.has(name) || this.#unwritten.some(other => other.signature?.name === name)) return
     const take = (): void => {
       this.#signed.set(name, signature)
+      this.isReplaced = false
       if (!vote) return
       const subject = vote.kind === 'nullify' ? view - this.#run.base : this.#run.numberOf(vote, view)
       this.#take([this.#config.self, vote.kind, subject], `signs ${vote.kind} in view ${view}`)

@@ -4,6 +4,7 @@ import { and, type Bool, eq, implies, le, lt, type Num, type NumSet, next, not, 
 import {
   allPairs,
   areRivals,
+  atLeastWithLiars,
   hasFewerLiarsThan,
   isCommitted,
   isFinalized,
@@ -11,7 +12,6 @@ import {
   isNullified,
   isOneChain,
   neverContradicts,
-  some,
   type Validator,
   type World,
 } from './model.ts'
@@ -63,7 +63,7 @@ export function invariant(w: SymbolicWorld, v: Validator): Record<string, Bool> 
       ),
     ),
     // A quorum has voted in the view before its newest one, or later.
-    near: some(w, w.quorum, other => isNear(v.newest, other)),
+    near: atLeastWithLiars(w, w.quorum, other => isNear(v.newest, other)),
     // It is silent from a loss until all its lost votes are of decided views.
     lost: and(
       implies(not(v.isSuspended), le(v.lostUpTo, w.viewOf(v.tip))),
@@ -71,7 +71,7 @@ export function invariant(w: SymbolicWorld, v: Validator): Record<string, Bool> 
     ),
     reports: and(...w.validators.map((_, from) => staysTrue(from))),
     // q − 1 others had come near its lost votes, so their reports cannot let it rejoin too early.
-    witnesses: implies(v.isSuspended, some(w, w.quorum - 1, isWitness)),
+    witnesses: implies(v.isSuspended, atLeastWithLiars(w, w.quorum - 1, isWitness)),
     // To rejoin after the loss of a seal, it would need a tip beyond that seal.
     seal: implies(
       v.hasLostSeal,
@@ -98,7 +98,7 @@ export const lemmas = (w: World): Record<string, Bool> => ({
   reached: w.allBlocks(block =>
     implies(
       isFinalized(w, block),
-      some(w, w.quorum, v => le(w.viewOf(block), v.newest)),
+      atLeastWithLiars(w, w.quorum, v => le(w.viewOf(block), v.newest)),
     ),
   ),
 })

@@ -8,8 +8,8 @@
 // Whatever was signed may reach anybody at any later time, or never. So a certificate exists as soon as a quorum has
 // signed, and a Byzantine validator counts as having signed everything.
 //
-// The model assumes that a validator which has lost votes learns of that before it signs again, from its operator or from
-// a report (8c). One that does not, or that rejoins `--anyway`, is Byzantine here.
+// The model assumes that a validator which has lost votes learns of that before it votes or reports again, from its
+// operator or from the others (8c). One that does not, or that rejoins `--anyway`, is Byzantine for the rest of the epoch.
 //
 // invariant.ts says why the guarantees hold, and prove.ts has Z3 check that. counterexamples.ts shows that each rule is
 // needed. conformance.ts checks that the validators of a simulation keep the rules.
@@ -51,7 +51,7 @@ export interface Validator extends Deeds {
   readonly isSuspended: Bool
   /** It has lost a store that held the seal, and so perhaps votes of later epochs. */
   readonly hasLostSeal: Bool
-  /** Since its loss, that validator has reported a view below this one. */
+  /** Of the views that `from` has reported to it since its loss, the least is below this one. */
   readonly hasReport: (from: number, below: Num) => Bool
 }
 
@@ -95,7 +95,7 @@ export const initial: Validator = {
 }
 
 /** At least so many validators are Byzantine, or have done this. */
-export const some = (w: World, count: number, did: (v: Validator, index: number) => Bool): Bool =>
+export const atLeastWithLiars = (w: World, count: number, did: (v: Validator, index: number) => Bool): Bool =>
   atLeast(
     count,
     w.validators.map((v, index) => or(v.isByzantine, did(v, index))),
@@ -104,11 +104,17 @@ export const some = (w: World, count: number, did: (v: Validator, index: number)
 export const isNotarized = (w: World, block: Num): Bool =>
   or(
     eq(block, 0),
-    some(w, w.quorum, v => v.notarized(block)),
+    atLeastWithLiars(w, w.quorum, v => v.notarized(block)),
   )
-export const isFinalized = (w: World, block: Num): Bool => some(w, w.quorum, v => v.finalized(block))
-export const isNullified = (w: World, view: Num): Bool => some(w, w.quorum, v => v.nullified(view))
-export const hasFewerLiarsThan = (w: World, count: number): Bool => not(some(w, count, () => false))
+export const isFinalized = (w: World, block: Num): Bool => atLeastWithLiars(w, w.quorum, v => v.finalized(block))
+export const isNullified = (w: World, view: Num): Bool => atLeastWithLiars(w, w.quorum, v => v.nullified(view))
+export const hasFewerLiarsThan = (w: World, count: number): Bool =>
+  not(
+    atLeast(
+      count,
+      w.validators.map(v => v.isByzantine),
+    ),
+  )
 
 /** The write-ahead log has a validator's votes only above its tip, and above what it has lost. */
 const remembers = (w: World, v: Validator, view: Num): Bool => and(lt(w.viewOf(v.tip), view), lt(v.lostUpTo, view))
@@ -163,6 +169,7 @@ export const steps = {
     })
   },
 
+  /** The other votes need no rule 6a, because their own rules name a certificate of this view or the one before. */
   nullify(w: World, v: Validator, view: Num): ModelStep {
     const before = previous(view)
     const followsBlock = w.someBlockIn(before, block => isNotarized(w, block))
@@ -185,7 +192,10 @@ export const steps = {
     sets: { tip: either(lt(w.viewOf(v.tip), w.viewOf(block)), block, v.tip) },
   }),
 
-  /** Goes on from a store with this tip, which lacks votes up to the view `lost`. A suspended validator just stays so. */
+  /**
+   * Starts on any store without being suspended. The arguments describe that store: its tip, and the newest view in which
+   * it lacks a vote. The restart of a suspended validator changes nothing, and so is no step.
+   */
   restart: (w: World, v: Validator, tip: Num, lost: Num): ModelStep => ({
     rules: { '8c suspended unless the store has every vote above its tip': le(lost, w.viewOf(tip)) },
     assumed: and(v.committed(tip), not(v.isSuspended)),
@@ -197,6 +207,7 @@ export const steps = {
     rules: {},
     sets: {
       tip: 0,
+      // The view after the tip counts too, so that a validator which had the seal would need a tip beyond it.
       lostUpTo: max(v.lostUpTo, max(v.newest, next(w.viewOf(v.tip)))),
       isSuspended: true,
       hasLostSeal: or(v.hasLostSeal, w.isSeal(v.tip)),
@@ -204,22 +215,23 @@ export const steps = {
     },
   }),
 
-  /** Validator `from` signs a report for `v`. Its nonce (12c) shows that this comes after the loss. */
+  /** Another validator, `from`, signs a report for `v`, and these rules bind `from`. The nonce (12c) rules out earlier reports. */
   report(w: World, v: Validator, view: Num, from: Num): ModelStep {
     const { isSuspended, tip, newest, lostUpTo } = w.validators[Number(from)]!
+    const coversRememberedVotes = or(le(newest, view), le(newest, lostUpTo))
     return {
       rules: {
         '8d no report while suspended': not(isSuspended),
-        '8d report no view below own votes': and(le(w.viewOf(tip), view), or(le(newest, view), le(newest, lostUpTo))),
+        '8d report no view below own votes': and(le(w.viewOf(tip), view), coversRememberedVotes),
       },
       sets: { hasReport: (other, below) => or(v.hasReport(other, below), and(other === from, lt(view, below))) },
     }
   },
 
-  /** Until this step, `v` counts as one of the f faulty validators. */
+  /** At this moment `v` must be one of the f faulty validators, so fewer than f may be Byzantine. */
   rejoin: (w: World, v: Validator): ModelStep => ({
     rules: {
-      '8d rejoin only above the views that q−1 others report': some(w, w.quorum - 1, (other, from) =>
+      '8d rejoin only above the views that q−1 others report': atLeastWithLiars(w, w.quorum - 1, (other, from) =>
         and(other !== v, v.hasReport(from, w.viewOf(v.tip))),
       ),
     },
@@ -249,7 +261,8 @@ export const neverContradicts = (w: World, { notarized, finalized, nullified }: 
 
 /**
  * These hold after any number of steps. By the second, all validators begin the next epoch on one block. By the last, one
- * that has lost votes of a later epoch is still suspended when it gets there. So the model holds for each epoch in turn.
+ * that has lost votes of a later epoch is still suspended when it gets there, if the assumptions hold in each epoch that it
+ * replays. That the model so applies to each epoch in turn is an argument, and no part of the proof.
  */
 export const guarantees = (w: World): Record<string, Bool> => ({
   'all committed blocks form one chain': allPairs(w, (a, b) =>
@@ -258,6 +271,7 @@ export const guarantees = (w: World): Record<string, Bool> => ({
   'a committed seal is the last block': allPairs(w, (block, seal) =>
     implies(and(isCommitted(w, block), isCommitted(w, seal), w.isSeal(seal)), w.isAncestor(block, seal)),
   ),
+  // Closing blocks are the only final blocks that are not committed.
   'no final record is discarded': allPairs(w, (block, final) =>
     implies(and(isFinalized(w, final), w.isAncestor(block, final), w.isClosing(block)), not(w.hasRecords(block))),
   ),

@@ -60,14 +60,19 @@ function clockWarning(offsetMs: number | undefined, driftMs: number): string | u
   return `this clock is ${seconds} s ${offsetMs > 0 ? 'ahead of' : 'behind'} the time of recent blocks`
 }
 
+const markedStandby =
+  'its store is marked as lost, so a charter cannot make it a validator; a standby has no votes to lose, so stop it and run: mupib node rejoin --config FILE --anyway'
+
 /** Says what a suspended validator waits for, while it hears so many others. */
 function suspensionReason({ rejoin, anyway, reportedViews, quorum, config }: Core, others: number): string {
   const command = 'mupib node rejoin --config FILE'
   if (!rejoin)
     return `the store lacks votes that others hold of this key; stop it, and unless another node runs with this key, run: ${command}`
   const voting = Math.min(others, reportedViews.size)
-  if (anyway || voting >= quorum || config.validators === 1)
-    return 'it may rejoin once the others have made another block final; leave it running'
+  if (config.validators === 1) return 'it asks the other nodes whether the chain goes on beyond its store'
+  if (anyway)
+    return 'it may rejoin once the others have answered, and have left the last view in which they hold a vote of this key; if nothing happens, start more of them'
+  if (voting >= quorum) return 'it may rejoin once the others have made another block final; leave it running'
   if (quorum === config.validators)
     return `the others are no quorum without it, so it cannot rejoin safely; stop it, and run: ${command} --anyway`
   return `it may rejoin once ${quorum} others have made another block final, and ${voting} have told it that they vote; start or upgrade the rest, and only if they cannot be a quorum, stop it and run: ${command} --anyway`
@@ -128,7 +133,8 @@ export class Status {
       case 'validator':
         return this.#stateOfValidator()
       case 'standby':
-        return { state: standing, reason: this.#isCaughtUp ? undefined : 'it has not caught up' }
+        if (!this.#isCaughtUp) return { state: standing, reason: 'it has not caught up' }
+        return { state: standing, reason: core().suspendedView === undefined ? undefined : markedStandby }
       case 'newcomer':
         return {
           state: 'following',
@@ -196,7 +202,7 @@ export class Status {
       pid: process.pid,
       state,
       ...(reason && { reason }),
-      ...(state === 'suspended' && { mayRejoin: core().rejoin }),
+      ...(core().suspendedView !== undefined && { mayRejoin: core().rejoin }),
       height: block.header.height,
       view,
       digest: block.digest,

@@ -48,7 +48,8 @@ export class DistantReports {
   readonly #open = new Map<number, OpenQuestion>()
   /** The latest time of each asker's recent nonces. A question is accepted once, so its replays cannot block a later one for ever. */
   readonly #latest = createLru<string, number>(1_024)
-  #nonce: Digest | undefined
+  /** Each kind of report has its own, or a liar could have a neighbour forward an old one in place of the other kind. */
+  readonly #nonces = new Map<'report' | 'view', Digest>()
   #askedAt = 0
 
   constructor(ports: DistantReportsPorts) {
@@ -71,9 +72,9 @@ export class DistantReports {
     const signer = config.self
     const validators = [...Array(config.validators).keys()].filter(index => index !== signer && !answered.has(index))
     if (validators.length === 0) return false
-    this.#nonce ??= randomBytes(32).toString('hex')
+    const nonce = this.#nonces.getOrInsertComputed(kind ? 'view' : 'report', () => randomBytes(32).toString('hex'))
     this.#askedAt = Math.max(Date.now(), this.#askedAt + 1)
-    this.#send({ type: 'question', ...kind, epoch, signer, nonce: this.#nonce, time: this.#askedAt, validators })
+    this.#send({ type: 'question', ...kind, epoch, signer, nonce, time: this.#askedAt, validators })
     return true
   }
 
@@ -116,7 +117,7 @@ export class DistantReports {
   #takeOwnReport(origin: number, report: HeldVotesReport | ViewReport, bytes: Uint8Array): void {
     const { core, reported, reportedView } = this.#ports
     const answered = report.type === 'view' ? core.reportedViews : core.answered
-    if (report.nonce !== this.#nonce || answered.has(report.signer)) return
+    if (report.nonce !== this.#nonces.get(report.type) || answered.has(report.signer)) return
     this.#verify(report, bytes)
     if (report.type === 'view') reportedView(origin, report.signer, report.view)
     else reported(origin, report.signer, report.held)

@@ -207,12 +207,14 @@ describe('a validator that rejoins', () => {
   it('asks for views until all have reported one, and takes only fresh, signed reports of views for that', async () => {
     const { replica, noticesOf, notify } = await start({ journal: [{ type: 'suspended', view: 0 }], rejoin: true })
     await wait(timeoutMs / 2)
-    const [{ nonce }] = noticesOf('question')
-    const report = (signer, more, by = signer) => notify(1, { type: 'view', signer, asker: 0, nonce, ...more }, by)
-    // A validator of 0.6.0 answers every question like this.
+    const report = (signer, more, by = signer) =>
+      notify(1, { type: 'view', signer, asker: 0, nonce: noticesOf('question').at(-1).nonce, ...more }, by)
     for (const signer of [1, 2]) report(signer, { type: 'report' })
     await wait(timeoutMs / 2)
+    // A neighbour forwards one report for each nonce, and a liar could replay the earlier ones to it.
+    expect(new Set(noticesOf('question').map(({ nonce }) => nonce)).size).toBe(2)
     report(1, { view: 7 })
+    // A validator of 0.6.0 answers every question like this.
     report(2, { type: 'report' })
     report(2, { view: 0, nonce: digestOfName('before the store was lost') })
     report(2, { view: 0, epoch: 1 })

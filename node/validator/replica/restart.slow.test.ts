@@ -120,7 +120,8 @@ describe('a validator whose store was lost', () => {
       return Promise.resolve(use(database)).finally(() => database.close())
     }
     await net.start(0, 1, 2)
-    await (await net.client('bank')).submit(new Hand(net, 'bank').publication(1, 'ann').signed)
+    const [bank, issuer] = [await net.client('bank'), new Hand(net, 'bank')]
+    await bank.submit(issuer.publication(1, 'ann').signed)
     await net.stopValidator(2)
     fs.rmSync(net.storeOf(2), { recursive: true })
     await withStore(database => database.write(allowRejoin(database)))
@@ -129,10 +130,10 @@ describe('a validator whose store was lost', () => {
     await net.stopValidator(2)
     await withStore(database => database.write(allowRejoin(database, true)))
     await net.start(2)
-    // The other two have decided nothing since its last vote.
-    await net.status(2, at => at.state === 'suspended' && at.height > 0)
+    await net.status(2, at => at.state === 'voting')
+    await bank.submit(issuer.publication(1, 'ann').signed)
     await net.stopValidator(2)
-    expect(await withStore(readRejoin)).toEqual({ rejoin: true, anyway: false })
+    expect(await withStore(readRejoin)).toEqual({ rejoin: false, anyway: false })
   })
 
   it('follows without voting, also after a restart, until it may rejoin; then it votes beyond a later finalization', async () => {

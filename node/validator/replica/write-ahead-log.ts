@@ -174,16 +174,20 @@ function decodeEntry(key: Uint8Array, value: Uint8Array): WalEntry {
 
 /** Returns what an operator allows a store that has lost votes. */
 export const readRejoin = (database: Database): Pick<Restored, 'rejoin' | 'anyway'> => ({
-  rejoin: database.has(rejoinKey),
+  rejoin: database.has(rejoinKey) || database.has(anywayKey),
   anyway: database.has(anywayKey),
 })
 
-/** Marks a store as lost, unless it is suspended already, and allows it to rejoin (rules 8c and 8d). */
-export const allowRejoin = (database: Database, anyway = false): WriteOp[] => [
-  put(suspendedKey, database.get(suspendedKey) ?? u64(0)),
-  put(rejoinKey, Uint8Array.of(1)),
-  anyway ? put(anywayKey, Uint8Array.of(1)) : useUpAnyway(),
-]
+/**
+ * Marks a store as lost, unless it is suspended already, and allows it to rejoin (rules 8c and 8d). `anyway` takes the
+ * mark back instead, and leaves only a suspension for votes that others have shown.
+ */
+export function allowRejoin(database: Database, anyway = false): WriteOp[] {
+  const [yes, shown] = [Uint8Array.of(1), database.get(suspendedKey) ?? u64(0)]
+  if (!anyway) return [put(suspendedKey, shown), put(rejoinKey, yes), useUpAnyway()]
+  const isOnlyMarked = new Reader(shown).u64() === 0
+  return [...(isOnlyMarked ? [remove(suspendedKey)] : []), remove(rejoinKey), put(anywayKey, yes)]
+}
 
 /** `anyway` holds for one start. If it stayed in the store, it would also apply to an old copy that is restored later. */
 export const useUpAnyway = (): WriteOp => remove(anywayKey)

@@ -325,7 +325,7 @@ export const consensusBugs: readonly ConsensusBug[] = [
       change(
         'consensus/rejoin.ts',
         '  const passed =',
-        '  if (lostView > 0 && isPastHeldVotes && BUG) return true\n  const passed =',
+        '  if (lostView > 0 && final > lostView && BUG) return true\n  const passed =',
       ),
     ],
     wish: { fault: 'loseStore', kind: 'sieved' },

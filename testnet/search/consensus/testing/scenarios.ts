@@ -63,7 +63,11 @@ class Stage implements World {
     this.#banks = Array.from({ length: banks + 1 }, (_, index) => new Bank(genesisHash(this.genesis), index))
   }
 
-  peersOf = (validator: Validator) => peersOf(validator, this)
+  /** Unlike in a search, an epoch's only validator knows of other nodes, and asks them (rule 11f). */
+  peersOf = (validator: Validator) => ({
+    ...peersOf(validator, this),
+    names: () => this.validators.map(({ index }) => `v${index}`),
+  })
 
   isHonest = ({ index }: Validator): boolean => String(index) !== this.#liar
 
