@@ -229,8 +229,8 @@ describe('a report', () => {
 describe('a validator that may rejoin anyway', () => {
   const anyway = view => ({ ...marked(view), anyway: true })
 
-  test('waits only until it is beyond the votes that others hold, and signs in no view that it has passed', () => {
-    const lone = new Lone({ restored: anyway(2) })
+  test('waits only until it has reached the votes that others hold, and signs in no view that it has passed', () => {
+    const lone = new Lone({ restored: anyway(3) })
     reach(lone, one)
     expect(lone.core.signing).toBe('suspended')
     lone.feed({ type: 'advanced', tip: tipOf(three), certificate: certificate('finalize', child(three, 9)) })
@@ -238,10 +238,12 @@ describe('a validator that may rejoin anyway', () => {
     expect(votesIn(lone.certificate('notarize', child(three, 5)))).toEqual([])
   })
 
-  test('needs no final block for that', () => {
+  test('helps the others out of the view in which it lost its store', () => {
     const lone = new Lone({ restored: anyway(2) })
-    lone.certificate('nullify', 2)
-    expect(eventsIn(lone.log)).toContainEqual({ type: 'maySign', fromView: 3 })
+    lone.certificate('nullify', 1)
+    lone.vote(1, 'nullify', 2)
+    expect(votesIn(lone.vote(3, 'nullify', 2))).toEqual(['nullify 2'])
+    expect(lone.core.view).toBe(3)
   })
 
   test('still waits for the reports of held votes', () => {
@@ -252,10 +254,10 @@ describe('a validator that may rejoin anyway', () => {
     expect(votesIn(lone.feed({ type: 'heldVotes', from: 2, held: undefined }))).toEqual(['notarize 1'])
   })
 
-  test.for([2, 3])('waits for no view among %i validators, even if a report comes twice', validators => {
-    const lone = new Lone({ validators, restored: anyway(0), mayNotSignYet: true })
+  test.for([2, 3])('signs among %i validators, even if a report comes twice', validators => {
+    const lone = new Lone({ validators, restored: { rejoin: true, anyway: true }, mayNotSignYet: true })
     for (const from of [...lone.others(), 1])
-      lone.feed({ type: 'heldVotes', from, held: held(3, vote(0, 'nullify', 3)) })
+      lone.feed({ type: 'heldVotes', from, held: held(1, vote(0, 'nullify', 1)) })
     expect(lone.core.signing).toBe('may')
   })
 })

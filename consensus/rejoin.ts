@@ -36,8 +36,8 @@ export function takeReportedView(core: Core, from: number, view: number): void {
 /** Returns whether a suspended node may sign again, once q − 1 others have reported the votes that they hold of it (8a). */
 export function mayRejoin(core: Core, lostView: number): boolean {
   if (!core.rejoin) return false
-  // If a quorum is everybody, one honest validator with its store prevents a fork, and the view may need this node's vote.
-  if (core.anyway) return core.view > lostView || core.quorum === core.config.validators
+  // The others may be unable to leave that view without another vote of this node.
+  if (core.anyway) return core.view >= lostView
   const final = finalView(core)
   const passed = [...core.reportedViews.values()].filter(view => view < final)
   return passed.length >= core.quorum - 1 && (lostView === 0 || final > lostView)

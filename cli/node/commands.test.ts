@@ -24,6 +24,11 @@ beforeAll(async () => {
 afterEach(() => void vi.useRealTimers().restoreAllMocks())
 afterAll(() => rmSync(dir, { recursive: true, force: true }))
 
+function loseStore(peers) {
+  rmSync(join(network.folder, 'store'), { recursive: true, force: true })
+  writeFileSync(join(network.dir, 'peers.json'), JSON.stringify(peers))
+}
+
 async function restored() {
   const home = await openHome(join(network.folder, 'store'), readGenesis(network.genesis))
   await home.database.close()
@@ -36,7 +41,7 @@ it.each([
   ['', 'refused'],
   ['y\n', 'allowed'],
 ])('rejoin on a terminal: %j is %s', async (typed, result) => {
-  rmSync(join(network.folder, 'store'), { recursive: true, force: true })
+  loseStore({ v2: [] })
   vi.spyOn(process, 'stdin', 'get').mockReturnValue(
     Object.assign(new PassThrough().end(typed), { isTTY: true }) as never,
   )
@@ -58,6 +63,12 @@ it('rejoin with and without --anyway take each other back', async () => {
     const anyway = options.length > 0
     expect(await restored()).toMatchObject({ rejoin: true, anyway, journal: anyway ? [] : [{ type: 'suspended' }] })
   }
+})
+
+it('rejoin refuses to let the only node begin a second chain', async () => {
+  loseStore({ v1: [] })
+  await expect(rejoinNode(network.config, { yes: true, progress: () => {} })).rejects.toThrow(/a second chain/)
+  expect(await restored()).toMatchObject({ rejoin: false })
 })
 
 it('status calls a validator silent that does not answer within seconds', async () => {

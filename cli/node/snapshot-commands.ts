@@ -76,7 +76,7 @@ async function restore(output: Output, folder: string, options: { config: string
   if (options.charter === undefined)
     progress('Without --charter, nothing shows that this charter is the newest: compare it with "mupib charter show".')
   const next = done.keptVotes
-    ? 'start the node; it has kept the votes of its former store'
+    ? 'start the node; it has kept whatever votes and marks its former store had'
     : 'if its key has voted in this epoch, run "mupib node rejoin"; then start the node'
   output.result(done, () => contentsText(done, ['next', next]))
 }

@@ -1,8 +1,9 @@
-// The rules of simplex.ts on which agreement rests, under their numbers, and what they guarantee. Read this file alone: it
-// is all that the proof takes for granted, apart from the axioms of a tree in prove.ts.
+// The rules of simplex.ts on which agreement rests, under their numbers, and what they guarantee. This file is all
+// that the proof takes for granted, apart from the connectives of logic.ts and the axioms of a tree in prove.ts.
 //
-// The model is one epoch. Block 0, in view 0, is genesis or the seal of the epoch before. A block here is a real block
-// with an outcome of executing it, so agreement covers outcomes too.
+// The model is one epoch, which ends with a seal: the block that accepts a charter. Block 0, in view 0, is genesis or the
+// seal of the epoch before. A block here is a real block with an outcome, the hash of what executing it gave, so agreement
+// covers outcomes too.
 //
 // There is no time, no leader and no network. Any block may be proposed, and any validator may time out at any moment.
 // Whatever was signed may reach anybody at any later time, or never. So a certificate exists as soon as a quorum has
@@ -46,12 +47,12 @@ export interface Validator extends Deeds {
   readonly newest: Num
   /** The newest final block in its store. */
   readonly tip: Num
-  /** Its store may lack its votes up to this view. */
+  /** Its store may lack its votes up to this view. It cannot know this number, which only describes its store. */
   readonly lostUpTo: Num
   readonly isSuspended: Bool
   /** It has lost a store that held the seal, and so perhaps votes of later epochs. */
   readonly hasLostSeal: Bool
-  /** Of the views that `from` has reported to it since its loss, the least is below this one. */
+  /** Since its loss, `from` has sent it a report of some view below `below`. */
   readonly hasReport: (from: number, below: Num) => Bool
 }
 
@@ -123,6 +124,7 @@ const remembers = (w: World, v: Validator, view: Num): Bool => and(lt(w.viewOf(v
 export interface ModelStep {
   readonly rules: Readonly<Record<string, Bool>>
   readonly assumed?: Bool
+  /** The step adds these to the validator's deeds, and `sets` those fields. All else stays as it is. */
   readonly adds?: { readonly [Deed in keyof Deeds]?: Num }
   readonly sets?: Partial<Validator>
 }

@@ -63,19 +63,18 @@ function clockWarning(offsetMs: number | undefined, driftMs: number): string | u
 const markedStandby =
   'its store is marked as lost, so a charter cannot make it a validator; a standby has no votes to lose, so stop it and run: mupib node rejoin --config FILE --anyway'
 
-/** Says what a suspended validator waits for, while it hears so many others. */
-function suspensionReason({ rejoin, anyway, reportedViews, quorum, config }: Core, others: number): string {
+/** Says what a suspended validator waits for. `silent` names the others that it does not hear, or that have not reported. */
+function suspensionReason({ rejoin, anyway, quorum, config }: Core, silent: readonly string[]): string {
   const command = 'mupib node rejoin --config FILE'
   if (!rejoin)
     return `the store lacks votes that others hold of this key; stop it, and unless another node runs with this key, run: ${command}`
-  const voting = Math.min(others, reportedViews.size)
   if (config.validators === 1) return 'it asks the other nodes whether the chain goes on beyond its store'
-  if (anyway)
-    return 'it may rejoin once the others have answered, and have left the last view in which they hold a vote of this key; if nothing happens, start more of them'
-  if (voting >= quorum) return 'it may rejoin once the others have made another block final; leave it running'
+  if (anyway) return 'it votes once the others have answered it, and it has caught up with them'
   if (quorum === config.validators)
     return `the others are no quorum without it, so it cannot rejoin safely; stop it, and run: ${command} --anyway`
-  return `it may rejoin once ${quorum} others have made another block final, and ${voting} have told it that they vote; start or upgrade the rest, and only if they cannot be a quorum, stop it and run: ${command} --anyway`
+  if (config.validators - 1 - silent.length >= quorum)
+    return 'it may rejoin once the others have made another block final; leave it running'
+  return `it waits for ${silent.join(', ')}, which may be down, not voting, or of an earlier release; only if the others cannot be a quorum, stop it and run: ${command} --anyway`
 }
 
 export class Status {
@@ -104,10 +103,14 @@ export class Status {
 
   /** Returns the number of the epoch's other validators that have a live link, or whose messages come through others. */
   connectedValidators(): number {
+    return this.#connected().length
+  }
+
+  #connected(): number[] {
     const { roster, isDistant } = this.#sources
     const linked = this.#sources.linked()
     const isConnected = (peer: number): boolean => linked.includes(peer) || (linked.length > 0 && isDistant(peer))
-    return roster.epoch.validators.filter((_, index) => roster.peersAt(index).some(isConnected)).length
+    return [...roster.epoch.validators.keys()].filter(index => roster.peersAt(index).some(isConnected))
   }
 
   /** Returns the leaders whose turns this validator skips. */
@@ -154,7 +157,11 @@ export class Status {
     const { length } = roster.epoch.validators
     const up = this.connectedValidators() + 1
     const quorum = quorumOf(length)
-    if (signing === 'suspended') return { state: 'suspended', reason: suspensionReason(core, up - 1) }
+    if (signing === 'suspended') {
+      const known = [core.config.self, ...this.#connected().filter(index => core.reportedViews.has(index))]
+      const silent = roster.epoch.validators.flatMap(({ name }, index) => (known.includes(index) ? [] : name))
+      return { state: 'suspended', reason: suspensionReason(core, silent) }
+    }
     if (up < quorum)
       return {
         state: 'stalled',

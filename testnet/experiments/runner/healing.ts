@@ -120,7 +120,8 @@ async function recover(
 
 /** Runs `node rejoin` for a stopped validator. Returns false for a standby or another party, which have lost no votes. */
 export async function markLoss({ supervisor, recorder }: FaultContext, name: string): Promise<boolean> {
-  if (!supervisor.validators.includes(name)) return false
+  // The command refuses the only node of a network, which has nobody to ask.
+  if (!supervisor.validators.includes(name) || supervisor.validators.length === 1) return false
   if ((await supervisor.farthest())?.validators.includes(name) === false) return false
   const problem = await supervisor.allowRejoin(name)
   if (problem !== undefined) recorder.see({ type: 'unfinished', what: `${name} had failed to rejoin: ${problem}` })
