@@ -237,18 +237,17 @@ describe('proposals', () => {
     ['a time far ahead', header => createBlock({ ...header, time: Number.MAX_SAFE_INTEGER }, [])],
   ]
 
-  it('of its own view that cannot be valid cost that view and no more', async () => {
+  // Each case has a network of its own. In one network, the leader's penalties would add up to hundreds of views (rule 5d).
+  it.for(cases)('of its own view with %s cost that view and no more', async ([, make]) => {
     const setting = await setUp()
     const { evil, decide, net, honest } = setting
     evil.answer = () => 'silence'
-    for (const [name, make] of cases) {
-      const { view, block, certificate } = await untilItLeads(setting)
-      const { height } = block.header
-      const header = { network: net.network, height: height + 1, view, parent: block.digest }
-      const whole = { ...header, parentOutcome: certificate.outcome, time: Date.now() }
-      evil.sendToAll(evil.proposal(make(whole, block.records), { parentCertificate: certificate }))
-      expect(await decide(), name).toBeGreaterThan(height)
-    }
+    const { view, block, certificate } = await untilItLeads(setting)
+    const { height } = block.header
+    const header = { network: net.network, height: height + 1, view, parent: block.digest }
+    const whole = { ...header, parentOutcome: certificate.outcome, time: Date.now() }
+    evil.sendToAll(evil.proposal(make(whole, block.records), { parentCertificate: certificate }))
+    expect(await decide()).toBeGreaterThan(height)
     for (const validator of honest) expect(validator.status().state).toBe('voting')
   })
 
