@@ -33,10 +33,13 @@ export function takeReportedView(core: Core, from: number, view: number): void {
   if (from < core.config.validators && from !== core.config.self) core.reportedViews.getOrInsert(from, view)
 }
 
-/** Returns whether a suspended node may sign again, once q − 1 others have reported the votes that they hold of it (8a). */
+/**
+ * Returns whether a suspended node may sign again. The caller has waited for the reports of held votes (8a). `lostView` is
+ * the newest view in which those show a lost vote, or 0.
+ */
 export function mayRejoin(core: Core, lostView: number): boolean {
   if (!core.rejoin) return false
-  // The others may be unable to leave that view without another vote of this node.
+  // The others may be unable to leave `lostView` without another vote of this node.
   if (core.anyway) return core.view >= lostView
   const final = finalView(core)
   const passed = [...core.reportedViews.values()].filter(view => view < final)
