@@ -143,6 +143,22 @@ describe('a wallet that names another bank (U8)', () => {
     expect(await recover()).toEqual([0])
   })
 
+  it('restored from a backup from before the move, finds its own orders at the second, and no bait', async () => {
+    await world.scriptedAuditor()
+    const wallet = await world.wallet('alice')
+    const { dir, key } = wallet.home
+    const file = path.join(world.net.dir, 'alice.json')
+    await backUp(wallet, file, undefined)
+    const lost = await moved(wallet, 'bank-2')
+    await lost.withdraw(4)
+    await lost.close()
+    await second.issueFinal({ holder: key.publicKey, count: 3 })
+    fs.rmSync(dir, { recursive: true })
+    await restoreWallet(file, dir, world.net.dir, undefined)
+    const { exitCode, output } = await run('user', 'recover', '--dir', dir)
+    expect([exitCode, JSON.parse(output).formerBanks]).toEqual([1, [{ bank: 'bank-2', tokens: 4 }]])
+  })
+
   it('sends few returns at a time to a former one that calls one more token used in each', async () => {
     await world.scriptedAuditor()
     const wallet = await world.wallet('alice')

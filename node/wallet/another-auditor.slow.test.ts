@@ -149,6 +149,26 @@ it.each([
   expect(restored.balance()).toMatchObject(left)
 })
 
+it('restored from a backup from before the move, frees no token that waits at the second', async () => {
+  const { kiosk, wallet } = await setUp({ paymentMs: 1_500, driftMs: 1 })
+  const file = path.join(world.net.dir, 'alice.json')
+  await backUp(wallet, file, undefined)
+  await wallet.close()
+  await payAndClose(await atSecond(), kiosk.till)
+  await fs.rm(wallet.home.dir, { recursive: true })
+  await restoreWallet(file, wallet.home.dir, world.net.dir, undefined)
+  const [restored, url] = [await world.wallet('alice', 0, { auditor: 'auditor' }), world.urlOf('auditor-2')]
+  world.address('auditor-2', nowhere)
+  await eventually(
+    async () => expect((await restored.recover()).problem?.message).toMatch(/^auditor-2 does not/),
+    10_000,
+  )
+  expect(restored.balance()).toMatchObject({ tokens: 0, unchecked: 3 })
+  world.address('auditor-2', url)
+  await eventually(async () => expect((await restored.recover()).problem).toBeUndefined(), 10_000)
+  expect(restored.balance()).toMatchObject({ tokens: 2, unchecked: 1 })
+})
+
 it('as an old copy from before the move, does not spend again what waits at the first', async () => {
   const { kiosk, wallet } = await setUp({ paymentMs: 1_500, driftMs: 1 })
   await wallet.close()

@@ -376,6 +376,8 @@ export type Seen =
       readonly paymentsMax: number
       /** A `crowd` keeps the till busy, so the channel's time may run out before its last payment. */
       readonly isCrowded?: true
+      /** The bank that holds its money, if the experiment names one. */
+      readonly bank?: string
     }
   /** A channel's status, as certified by the ledger. */
   | {

@@ -1,6 +1,6 @@
 // An honest user with a real wallet. Only the vendor may cheat in its purchases.
 
-import { dirname } from 'node:path'
+import { dirname, join } from 'node:path'
 import { backUp } from '../../cli/wallet/operations.ts'
 import { FullWallet } from '../../node/extensions/wallet.ts'
 import { atMost } from '../../node/platform/runtime/timers.ts'
@@ -9,6 +9,7 @@ import { openWalletHome, type WalletHome } from '../../node/wallet/home.ts'
 import { placesIn } from '../../node/wallet/inventory.ts'
 import type { Recovered } from '../../node/wallet/recovery/recovery.ts'
 import { worthOf } from '../../node/wallet/rules.ts'
+import { editConfig } from '../network/folders.ts'
 import { pause } from '../shared/waiting.ts'
 import { sellAgain } from './network-client.ts'
 import {
@@ -88,6 +89,17 @@ export class WalletShopper extends Shopper {
       this.#recovered.problem !== undefined ||
       this.wallet.state.runsIn('unchecked').length > 0
     return this.#recoverWhile(() => this.#restarting !== undefined || (!!this.wallet.restoration && isUnsure()))
+  }
+
+  /** After a restore, names the other bank if `user recover` reports money there, and recovers at that bank too. */
+  async checkRestoredEverywhere(): Promise<void> {
+    await this.checkRestored()
+    if (!this.wallet.restoration) return
+    const left = await this.#read(wallet => wallet.leftAtFormerBanks())
+    const bank = left.find(at => 'tokens' in at)?.bank ?? this.wallet.state.formerBankWithMoney()
+    if (bank === undefined) return
+    await this.restart(folder => editConfig(join(folder, 'config.json'), () => ({ bank })))
+    await this.checkRestored()
   }
 
   /**

@@ -43,6 +43,11 @@ test.for([
   ['validators change', /"changeValidators"/],
   ['a ring, a line', /"topology"/],
   ['a thief answers', /"lies":\["/],
+  ['removed while all links are slow', /"deadline":20000.*"remove"/],
+  ['restore their wallets, and change', /"restoreWallets".*"change(Bank|Auditor)"/],
+  ["their bank's certificate has expired", /"validFor".*"(oldWallet|restoreWallets)"/],
+  ['channels are at the second bank', /"bank":"bank-2"/],
+  ['all lose their power', /"bookByHand".*"powerLoss","nodes":\["all"\]/],
 ] as const)('the range that says "%s" draws it, and the first range does not', ([words, pattern]) => {
   const { from } = seedLists.system.ranges.find(({ draws }) => draws.includes(words))!
   expect([mostMatch(from, 1, pattern), mostMatch(0, 1, pattern)]).toEqual([true, false])

@@ -1,10 +1,11 @@
 // Compares a bank's list of orders with the store, to find tokens that the account has paid for and the wallet lacks.
 //
-// `user recover` fetches them from the one bank that the wallet names, and lists former banks that have more. It does
-// not ask every bank, because any of them could then lure all users.
+// `user recover` fetches them from the one bank that the wallet names, and lists former banks that have more. A restored
+// wallet may have used a bank that its backup does not know, so it asks every bank. Of a bank that it does not know, it
+// counts only orders that it has named itself, because that bank could otherwise lure all users.
 //
 // Limit: A restored wallet does not find an order whose tokens are past their date, even if an outage of the ledger has
-// kept them valid. Nor does it find a former bank whose tokens had all expired when the backup was made.
+// kept them valid.
 
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import type { MupibError } from '../../../proto/errors.ts'
@@ -20,6 +21,7 @@ import type { WalletHome } from '../home.ts'
 import { orderedAt } from '../order-names.ts'
 import type { WalletState } from '../state.ts'
 import { arrivedOf } from '../withdrawn.ts'
+import { listedMembers } from './restored.ts'
 
 interface ListedOrder {
   readonly order: string
@@ -117,18 +119,21 @@ export class MissingOrders {
    * Asks the wallet's former banks how many of their tokens it lacks. Their answers change nothing in the wallet (U8).
    */
   async leftAtFormerBanks(): Promise<LeftAtBank[]> {
-    const { members, own } = this.#home
+    const { members, own, seed } = this.#home
     // With one bank there is no former one. Stop here, because finding the issuers reads a row for every withdrawal.
     if (members.all('bank').length === 1) return []
     const names = new Set((await this.#issuers()).flatMap(issuer => members.bankOf(issuer)?.name ?? []))
-    const former = [...names].filter(bank => bank !== own.bank && !members.hasEnded('bank', bank))
+    const asked = new Set([...names, ...(this.#state.restoration ? listedMembers(this.#home, 'bank') : [])])
+    const former = [...asked].filter(bank => bank !== own.bank && !members.hasEnded('bank', bank))
     const leftAt = async (bank: string): Promise<LeftAtBank[]> => {
       try {
         let tokens = 0
-        for await (const { count, arrived } of this.#missingAt(bank, { limitMs: silentMs })) tokens += count - arrived
+        for await (const { order, count, arrived } of this.#missingAt(bank, { limitMs: silentMs }))
+          if (names.has(bank) || orderedAt(order, seed) !== undefined) tokens += count - arrived
         return tokens > 0 ? [{ bank, tokens }] : []
       } catch (error) {
-        return [{ bank, problem: toMupibError(error) }]
+        const problem = toMupibError(error)
+        return problem.code === 'no_account' && !names.has(bank) ? [] : [{ bank, problem }]
       }
     }
     return (await Promise.all(former.map(leftAt))).flat()

@@ -12,16 +12,13 @@
 // the user returns tokens with `--unchecked`, or with `--anyway` while the auditor is silent.
 
 import { MupibError, transientCodes } from '../../../proto/errors.ts'
-import { FieldReader } from '../../../proto/field-reader.ts'
-import { readSignedParts } from '../../../proto/payment/payment.ts'
 import type { MemberRole } from '../../party/party-home.ts'
-import { auditorRequests } from '../../party/requests/auditor.ts'
 import { toMupibError } from '../../platform/runtime/errors.ts'
 import { atMost } from '../../platform/runtime/timers.ts'
 import type { WalletContext } from '../context.ts'
 import type { WalletHome } from '../home.ts'
 import { oldestOf, placesIn } from '../inventory.ts'
-import { askedMax, statesAt } from './restored.ts'
+import { askedMax, newestPaymentAt, statesAt } from './restored.ts'
 
 /**
  * How long the check waits for the bank and for a former auditor, in milliseconds. A payment needs neither of them, so
@@ -83,17 +80,10 @@ async function lacksReturn(context: WalletContext): Promise<boolean> {
   return !!states && oldest.some((token, at) => states[at] !== 'unknown' && state.isUnchanged(token))
 }
 
-async function lacksPayment({ home, parties, state }: WalletContext, auditor: string): Promise<boolean> {
-  const reply = new FieldReader(
-    await parties.auditor(auditor, auditorRequests.newestPayment()),
-    "the auditor's newest payment",
-    'malformed',
-  )
-  if (!reply.has('payment')) return false
-  // Verify the wallet's own signature. Otherwise an auditor could make up a payment, or its time, and stop all its
-  // users from paying.
-  const payment = readSignedParts(reply.raw('payment'), auditor, home.key.publicKey)
-  if (payment.time <= (state.restoration?.restoredAt ?? 0)) return false
+async function lacksPayment(context: WalletContext, auditor: string): Promise<boolean> {
+  const { state } = context
+  const payment = await newestPaymentAt(context, auditor)
+  if (!payment || payment.time <= (state.restoration?.restoredAt ?? 0)) return false
   for await (const entry of state.store.newest(Number.POSITIVE_INFINITY))
     if (entry.kind === 'payment' && entry.digest === payment.digest) return false
   return true

@@ -9,14 +9,15 @@
 // `user restore` marks every free token as unchecked. The wallet pays with such a token only when
 //
 // 1. `timing.paymentMs` plus `timing.driftMs` have passed since the restore,
-// 2. its present auditor, and the auditor of the backup, say that the token is in no payment, and
+// 2. its present auditor, the auditor of the backup, and every other one that shows a payment of this wallet, say that
+//    the token is in no payment, and
 // 3. its bank says that the token was neither returned nor redeemed.
 //
 // Why: A backup does not know what was spent after it. Spending that again is double spending, which lowers the user's
 // trust forever. The wait covers payments that were signed but not yet presented, because tills refuse a payment with a
 // later deadline (`deadline_too_late`).
 //
-// Cost: A restored wallet cannot pay for ten minutes by default, nor while its bank or auditor is away.
+// Cost: A restored wallet cannot pay for ten minutes by default, nor until its bank and all auditors have answered.
 //
 // A wallet that finds its own folder to be an old copy reports `store_behind`, and continues in the same way.
 //
@@ -31,14 +32,21 @@
 // clock and restores again. If the clock is far behind, the wallet may not wait long enough for the payments of the
 // lost wallet to expire.
 
-import { MupibError } from '../../../proto/errors.ts'
+import type { Digest } from '../../../proto/crypto/hash.ts'
+import { MupibError, transientCodes } from '../../../proto/errors.ts'
+import { FieldReader } from '../../../proto/field-reader.ts'
+import { readSignedParts } from '../../../proto/payment/payment.ts'
 import { serialText } from '../../../proto/payment/serial.ts'
 import { isoTime } from '../../../proto/time.ts'
 import type { LooseToken } from '../../../proto/token.ts'
+import type { MemberRole } from '../../party/party-home.ts'
 import { auditorRequests } from '../../party/requests/auditor.ts'
 import { bankRequests } from '../../party/requests/bank.ts'
+import { servicesIn } from '../../party/services-file.ts'
+import { toMupibError } from '../../platform/runtime/errors.ts'
 import { partsOf } from '../../platform/runtime/parts.ts'
 import type { WalletContext } from '../context.ts'
+import type { WalletHome } from '../home.ts'
 import { type OwnToken, type TokenId, tokenName } from '../rules.ts'
 import { checkBankServes, issuerOf, isUnsigned } from '../state.ts'
 import type { Restoration } from '../store.ts'
@@ -78,6 +86,45 @@ export async function statesAt(
   return states
 }
 
+/**
+ * Asks an auditor for this wallet's newest payment there, and verifies the wallet's own signature on it. Otherwise an
+ * auditor could make up a payment, or its time, and stop all users from paying.
+ */
+export async function newestPaymentAt(
+  { home, parties }: WalletContext,
+  auditor: string,
+): Promise<{ digest: Digest; time: number } | undefined> {
+  const answer = await parties.auditor(auditor, auditorRequests.newestPayment())
+  const reply = new FieldReader(answer, "the auditor's newest payment", 'malformed')
+  return reply.has('payment') ? readSignedParts(reply.raw('payment'), auditor, home.key.publicKey) : undefined
+}
+
+/** Returns the banks or auditors that have not ended, and whose address the wallet knows. */
+export const listedMembers = ({ members, servicesFile }: WalletHome, role: MemberRole): string[] =>
+  members.all(role).flatMap(({ name, hasEnded }) => (!hasEnded && name in servicesIn(servicesFile) ? [name] : []))
+
+/**
+ * Adds to the auditors that the wallet asks those through which it has paid, because the lost wallet may have moved there
+ * after the backup. The other auditors learn of no token. Throws if one of them does not answer.
+ */
+async function findAuditorsUsed(context: WalletContext): Promise<void> {
+  const { home, state } = context
+  const others = listedMembers(home, 'auditor').filter(name => !state.auditorsToAsk.includes(name))
+  const asking = others.map(name =>
+    newestPaymentAt(context, name).catch(cause => {
+      const { code, message } = toMupibError(cause)
+      const what = `${name} does not tell whether the lost wallet has paid through it: ${message}`
+      throw new MupibError(transientCodes.includes(code) ? code : 'refused', what, {
+        hint: `repeat mupib user recover later; if you have never used ${name}: mupib user return --unchecked`,
+        cause,
+      })
+    }),
+  )
+  const payments = await Promise.all(asking)
+  const used = others.filter((_, at) => payments[at])
+  if (used.length > 0) await state.store.write([state.alsoAsk(used)])
+}
+
 /** Asks the bank which of these tokens are used. */
 export async function usedOf<T extends LooseToken>(context: WalletContext, tokens: readonly T[]): Promise<Set<T>> {
   const states = await statesAt(context, 'bank', tokens)
@@ -115,6 +162,7 @@ export async function checkRestored(context: WalletContext, { restoredAt }: Rest
       hint: 'mupib user recover after that; until then these tokens pay for nothing',
       unchecked: unchecked.length,
     })
+  await findAuditorsUsed(context)
   const auditors = state.auditorsToAsk
   const serving = auditors.filter(name => !home.members.hasEnded('auditor', name))
   const epoch = state.keyEpochOf(home.own.bank)

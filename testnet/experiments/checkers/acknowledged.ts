@@ -1,6 +1,6 @@
 // I3: at the end, every sound node returns, unchanged, each verdict that a client was given. When a till or an auditor
-// crashes, its store holds every answer that it gave a user. When a bank crashes, its store holds every transfer that
-// it confirmed; this is checked only for auditors that can be asked.
+// crashes, its store holds every answer that it gave a user. When a bank crashes, its store holds every transfer and
+// redemption that it confirmed; this is checked only for auditors that can be asked.
 
 import { groupBy } from '../../../node/platform/runtime/lists.ts'
 import { counted } from '../../../proto/formatting.ts'

@@ -100,14 +100,11 @@ function lossesOf({ agreed, arrived, delivered, escrow }: ChannelSeen): Loss[] {
   ]
 }
 
-/** Returns whether a fault has revoked the bank that holds the channels' money. */
-export const isBankRevoked = (run: Pick<Run, 'history'>): boolean => revokedIn(run).includes('bank')
-
 /** Checks the losses of honest parties: in each channel, and by their balances over all their channels. */
 export const channelsFair: Checker = run => {
   const inquiry = new Inquiry('F1')
   const channels = channelsOf(run)
-  const isRevoked = isBankRevoked(run)
+  const isRevoked = revokedIn(run).includes(channels[0]?.agreed.bank ?? 'bank')
   // The ledger cannot make a revoked bank release its escrow. A revoked bank with an old store has no books to check.
   const isFrozen = ({ escrow }: ChannelSeen): boolean => isRevoked && escrow.held > 0n
   if (isRevoked && [...eventsOf(run, 'service')].length === 0) return inquiry.finding()

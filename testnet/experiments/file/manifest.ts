@@ -159,6 +159,7 @@ const channels = z.strictObject({
   suite: suite.default('schnorr').describe('The kind of lock.'),
   window: duration.prefault('2s').describe('The dispute window. If the ledger stalls for longer, `closes-old` wins.'),
   lasts: duration.prefault('30s').describe('The time from agreeing on a channel to its expiry.'),
+  bank: optional(z.enum(['bank', 'bank-2']), 'The bank of the till and its clients.', '`bank`'),
   client: behaviours(dishonestClients).default('honest').describe('How the clients behave.'),
   vendor: behaviours(dishonestVendors).default('honest').describe('How the till behaves.'),
 })

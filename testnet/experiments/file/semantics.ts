@@ -262,7 +262,7 @@ function deadlineOf({ network, load }: Manifest): Flaw[] {
   return [{ path, message: 'is longer than a payment may run', hint }]
 }
 
-function channelsOf({ load: { channels }, expect }: Manifest): Flaw[] {
+function channelsOf({ network, load: { channels }, expect }: Manifest): Flaw[] {
   const path = ['load', 'channels']
   if (!channels) {
     const hint = 'write channels under load, or leave this out'
@@ -271,6 +271,8 @@ function channelsOf({ load: { channels }, expect }: Manifest): Flaw[] {
   const flaws: Flaw[] = []
   const { lasts, window, suite, client } = channels
   const { expiryMarginMs } = channelLimits
+  if (channels.bank === 'bank-2' && network.banks < 2)
+    flaws.push({ path: [...path, 'bank'], message: 'this network has no bank-2', hint: 'write banks: 2 under network' })
   if (lasts <= 2 * expiryMarginMs)
     flaws.push({
       path: [...path, 'lasts'],

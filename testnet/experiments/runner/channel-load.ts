@@ -122,7 +122,7 @@ interface TillChannel {
 }
 
 /** Writes down what clients, till and bank say of the channels. Throws if bank or till do not answer. */
-export async function readChannels(context: FaultContext): Promise<void> {
+export async function readChannels(context: FaultContext, { bank = 'bank' }: ChannelRates): Promise<void> {
   const { supervisor, recorder, networkClient } = context
   const till = supervisor.actor(tillName)
   const since = recorder.now - Date.now()
@@ -154,12 +154,12 @@ export async function readChannels(context: FaultContext): Promise<void> {
     recorder.see({ type: 'unfinished', what: 'no client has drafted a channel' })
   const read = (books: ChannelBooks) =>
     readChannelBooks(books, [till, ...clientsOf(supervisor)], agreed, seen => recorder.see(seen))
-  const { name, folder } = supervisor.files.bank
+  const { name, folder } = supervisor.actor(bank)
   // A revoked bank exits, so read its store directly, unless that is an old copy that the bank could not recover.
   if (supervisor.revoked.has(name) && !supervisor.unrecovered.has(name)) {
     await supervisor.stop(name)
     await withStore(openBankHome(folder), stored => read(booksIn(stored)))
-  } else await read(booksAt(networkClient.bank))
+  } else await read(booksAt(networkClient.banks.get(name)!))
   // Record the units last: if reading the books had failed, every unit would look unpaid.
   for (const [channel, service] of units) recorder.see({ type: 'service', channel, ...service })
 }

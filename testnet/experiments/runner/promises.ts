@@ -78,37 +78,45 @@ async function lackingUnits(run: RealRun, folder: string, network: string): Prom
 /** How long a bank's restart waits for the auditors' answers, in milliseconds. A slower auditor is skipped. */
 const askingMs = 100
 
-/** Returns the transfers that a bank has confirmed, from the first page of each auditor's books. */
+/** Returns what a bank has confirmed to each auditor, from the first pages of that auditor's books. */
 async function confirmedBy({ supervisor, networkClient, manifest }: RealRun, bank: string) {
   // After a theft or a removal, "paid" may come from a thief or from an operator's ruling, not from the bank.
   if (manifest.faults.some(({ action }) => action === 'stealKey') || supervisor.removed.has(bank)) return []
   const asked = [...networkClient.auditors].map(async ([auditor, call]) => {
-    const page = await atMost(askingMs, call<AuditPage>('POST', '/audit', { of: 'settlements' }).catch(unlessBug))
+    const pageOf = (of: 'settlements' | 'blocks'): Promise<AuditPage> => call('POST', '/audit', { of })
+    const pages = await atMost(askingMs, Promise.all([pageOf('settlements'), pageOf('blocks')]).catch(unlessBug))
     // a recovery presumes some transfers to be paid
-    if (!page || page instanceof MupibError || supervisor.replaced.has(auditor)) return []
-    const paid = page.settlements!.filter(row => row.bank === bank && row.state === 'paid')
-    return paid.map(({ payload }) => ({ auditor, payload }))
+    if (!pages || pages instanceof MupibError || supervisor.replaced.has(auditor)) return []
+    const transfers = pages[0].settlements!.filter(row => row.bank === bank && row.state === 'paid')
+    const redemptions = pages[1].redemptions!.filter(row => row.bank === bank && row.state === 'redeemed')
+    return [{ auditor, transfers, redemptions }]
   })
   return (await Promise.all(asked)).flat()
 }
 
 /**
- * Checks that a dead bank has stored the transfers that it confirmed. Auditors resend lost ones, so the final books
- * would hide the loss.
+ * Checks that a dead bank has stored the transfers and redemptions that it confirmed. Auditors resend lost transfers, so
+ * the final books would hide the loss.
  */
-async function readTransfers(run: RealRun, bank: string, network: string): Promise<void> {
+async function readBookings(run: RealRun, bank: string, network: string): Promise<void> {
   const confirmed = await confirmedBy(run, bank)
-  if (confirmed.length === 0) return
+  const payments = confirmed.flatMap(({ transfers, redemptions }) => [...transfers, ...redemptions]).length
+  if (payments === 0) return
   const lacking = await reading(run.supervisor.storeOf(bank), network, database => {
     const accounts = new AccountStore(database)
-    return confirmed.flatMap(({ auditor, payload }) => {
+    return confirmed.flatMap(({ auditor, transfers, redemptions }) => {
       const payer = accounts.accountNamed('auditor', auditor)
-      return payer && accounts.transfer(payer, payload)
-        ? []
-        : [`the transfer for payment ${payload}, which it had confirmed`]
+      return [
+        ...transfers
+          .filter(({ payload }) => !payer || !accounts.transfer(payer, payload))
+          .map(({ payload }) => `the transfer for payment ${payload}, which it had confirmed`),
+        ...redemptions
+          .filter(({ record }) => !accounts.redemption(record))
+          .map(({ record }) => `the redemption of record ${record}, which it had confirmed`),
+      ]
     })
   })
-  if (lacking) run.recorder.see({ type: 'promised', node: bank, payments: confirmed.length, lacking })
+  if (lacking) run.recorder.see({ type: 'promised', node: bank, payments, lacking })
 }
 
 /** Compares the store of a stopped process with what that process told users and auditors. */
@@ -119,7 +127,7 @@ export async function readPromises(run: RealRun, name: string): Promise<void> {
   const [first] = wallets
   if (!first) return
   const { network } = first.home
-  if (kind === 'bank') return readTransfers(run, name, network)
+  if (kind === 'bank') return readBookings(run, name, network)
   if (kind !== 'vendor' && kind !== 'auditor') return
   const payments = (await Promise.all(wallets.map(shopper => shopper.payments()))).flat()
   const liedAbout = liedAboutIn(recorder)

@@ -16,8 +16,7 @@ import { againMs, type Shopper, unlessBug } from '../../load/shopper.ts'
 import { WalletShopper } from '../../load/wallet-shopper.ts'
 import { jsonLines } from '../../network/logs.ts'
 import { forAll, holdsWithin, pause } from '../../shared/waiting.ts'
-import { isBankRevoked } from '../checkers/channels.ts'
-import { doubtedIn, liedAboutIn, stolenIn } from '../checkers/inquiry.ts'
+import { doubtedIn, liedAboutIn, revokedIn, stolenIn } from '../checkers/inquiry.ts'
 import { changesCertificate, isImpostorOf, isLossOf } from '../file/manifest.ts'
 import type { HistoryEvent } from '../history.ts'
 import { tillName } from '../load/channels/parties.ts'
@@ -131,8 +130,9 @@ export async function settle(run: RealRun, isDeciding: boolean): Promise<BooksSe
   if (channels) {
     progress('channels come to their ends')
     if (!(await drainChannels(run, channels))) leave('some channels stay open')
-    await readChannels(run).catch(error => {
-      if (!isBankRevoked(recorder) || !run.supervisor.unrecovered.has('bank')) throw error
+    await readChannels(run, channels).catch(error => {
+      const { bank = 'bank' } = channels
+      if (!revokedIn(recorder).includes(bank) || !run.supervisor.unrecovered.has(bank)) throw error
       leave(`the channels are not counted: ${unlessBug(error).message}`)
     })
   }
@@ -146,7 +146,7 @@ export async function settle(run: RealRun, isDeciding: boolean): Promise<BooksSe
   // Tills may still be restoring lost sales to an auditor, which freezes their transfers too.
   for (let left = bookReadsMax; isDeciding && !isFlushed && left > 0 && (await rule()); left--)
     isFlushed = await flushAll(networkClientOf(run))
-  const checked = Promise.all(purchases.honest.map(user => user.checkRestored()))
+  const checked = Promise.all(purchases.honest.map(user => user.checkRestoredEverywhere()))
   // a till may still bring back a lost sale, whose tokens stay unchecked while they are queued
   if (!(await flushingUntil(checked, limitMs, flush))) leave('a restored wallet has unchecked tokens')
   // Make the last purchases only if the file sets `rest`, because they count in the run's figures.

@@ -261,6 +261,20 @@ export const writtenSchedules: readonly WrittenSchedule[] = [
     network: { validators: 4 },
     load: { users: 4, rate: 12, stock: '200ms' },
   },
+  {
+    finds: {
+      'redemption-not-written': /bank died and lacks the redemption/,
+      'deposit-not-written': /has changed the money of saver/,
+    },
+    faults: [
+      { slowDisk: { nodes: 'bank', by: '200ms' } },
+      ...Array.from({ length: 4 }, () => ({ bookByHand: {} })),
+      { at: '2500ms', for: '50ms', powerLoss: { nodes: 'all' } },
+      { at: '2500ms', for: '1s', kill: { nodes: 'bank' } },
+    ],
+    faultsLast: '3600ms',
+    load: { rate: 10, blockSize: 2, stock: '5s' },
+  },
 ]
 
 /** The seed of the first written schedule. The others follow in their order, so `--trace` and `--timings` work for them. */

@@ -9,9 +9,8 @@
 // - a ledger that refuses all records of the probes, and none of the auditors;
 // - anything that stays open after a bank or an auditor is revoked for good. That auditor's books and that bank's
 //   tokens are not counted;
-// - a bank that confirms a deposit or a redemption before writing it. Its transfers are checked, but only against
-//   auditors that answer within 100 ms and have lost no store, and not beside a stolen key. So a power loss of all
-//   parties is not covered.
+// - a bank that confirms a transfer or a redemption before writing it, unless an auditor that has lost no store answers
+//   within 100 ms when the bank starts again, and no key is stolen. Deposits are checked only beside `bookByHand`.
 import { check } from '../../experiments/checkers/index.ts'
 import type { Finding, Run } from '../../experiments/history.ts'
 import { moneyCheckers } from './money.ts'

@@ -5,7 +5,13 @@
 import type { Random } from '../../../consensus/random.ts'
 import { pauses } from '../../../node/till/retries.ts'
 import { auditorTricks, bankTricks, type Trick, thiefLies } from '../../experiments/file/actions.ts'
-import { changesCertificate, type Fault, isLossOf, type Manifest } from '../../experiments/file/manifest.ts'
+import {
+  type Action,
+  changesCertificate,
+  type Fault,
+  isLossOf,
+  type Manifest,
+} from '../../experiments/file/manifest.ts'
 import { partyHitBy } from './members.ts'
 import { drawTiming, hasSlowLinks, isLossOfBank, once, onceEach, withTimeToRecover } from './usual.ts'
 
@@ -34,6 +40,76 @@ export function withRestoredWallets(random: Random, manifest: Manifest): Manifes
     load: { ...load, deadline },
     phases: { ...phases, settle: deadline + 1_000 },
     faults: [...faults, { ...timing, action }, ...losses],
+  }
+}
+
+/** Returns the faults that are no disaster of a party, and change no certificate. */
+const everydayOf = ({ faults }: Manifest): Fault[] =>
+  faults.filter(fault => !partyHitBy(fault) && fault.action !== 'oldWallet')
+
+/** Gives a restored wallet time to outwait the payments of the lost one. */
+function withTimeToRestore(manifest: Manifest): Manifest {
+  const timed = withTimeToRecover(manifest)
+  return { ...timed, network: { ...timed.network, paymentTime: timed.load.deadline } }
+}
+
+/** Users restore their wallets. They change their bank (even seeds) or auditor before the backup, after it, or after the restore. */
+export function withMovedWallets(random: Random, manifest: Manifest, seed: number): Manifest {
+  const { network, load, phases } = manifest
+  const timing = (): Pick<Fault, 'at' | 'lasts' | 'every'> => ({
+    at: random.below(phases.faults >> 1),
+    lasts: random.pick([400, 900, phases.faults]),
+    every: undefined,
+  })
+  const move: Action = seed % 2 === 0 ? { action: 'changeBank', party: 'users' } : { action: 'changeAuditor' }
+  return withTimeToRestore({
+    ...manifest,
+    network: { ...network, ...(seed % 2 === 0 ? { banks: 2 } : { auditors: 2 }) },
+    load: { ...load, rate: 2 * load.rate },
+    faults: [...everydayOf(manifest), { ...timing(), action: 'restoreWallets' }, { ...timing(), ...move }],
+  })
+}
+
+/** Wallets are copied or backed up, and give tokens back. They go back to that state while their bank's certificate has expired. */
+export function withWalletsAtExpiredBank(random: Random, manifest: Manifest): Manifest {
+  const { load, phases } = manifest
+  const others = everydayOf(manifest)
+  // `oldWallet` expects a refusal only from an auditor that runs.
+  const action = !/auditor|all/.test(JSON.stringify(others)) && random.chance(0.6) ? 'oldWallet' : 'restoreWallets'
+  const at = random.below(1_500)
+  const faults: Fault[] = [
+    { ...once, at: 0, action: 'renew', member: 'bank', validFor: 2_000 },
+    { at, lasts: random.between(2_200, 3_800) - at, every: undefined, action },
+    { ...once, at: 4_000, action: 'renew', member: 'bank' },
+  ]
+  return withTimeToRestore({
+    ...manifest,
+    load: { ...load, rate: random.pick([1, load.rate]), returns: 0.3 },
+    phases: { ...phases, faults: Math.max(phases.faults, 4_001) },
+    faults: [...onceEach(others, phases.faults), ...faults],
+  })
+}
+
+/** Milliseconds from one power loss of all to the next. */
+const blackoutMs = 5_000
+
+/**
+ * All processes lose their power at once, twice, and wallets fail with them. Writes are slow, so that the loss interrupts
+ * some. The bank usually comes back last, so that the run can ask the auditors what it has confirmed (promises.ts).
+ */
+export function withBlackouts(random: Random, manifest: Manifest): Manifest {
+  const faultsMs = 2 * blackoutMs
+  const blackouts = [0, blackoutMs].flatMap((from): Fault[] => {
+    const when = { at: from + random.between(1_000, 2_000), lasts: random.pick([60, 500]), every: undefined }
+    const lateBank: Fault[] = random.chance(0.8) ? [{ ...when, lasts: 2_500, action: 'kill', nodes: ['bank'] }] : []
+    return [{ ...when, action: 'powerLoss', nodes: ['all'] }, { ...when, action: 'failWallets' }, ...lateBank]
+  })
+  const booking: Fault = { ...once, at: 0, action: 'bookByHand' }
+  const slow: Fault = { ...once, at: 0, action: 'slowDisk', nodes: ['bank', 'auditor'], by: random.pick([20, 150]) }
+  return {
+    ...manifest,
+    phases: { ...manifest.phases, faults: faultsMs },
+    faults: [...onceEach(everydayOf(manifest), manifest.phases.faults), booking, booking, slow, ...blackouts],
   }
 }
 
@@ -106,7 +182,7 @@ export function withRestoredBank(random: Random, manifest: Manifest): Manifest {
  */
 export function withFormerBank(random: Random, manifest: Manifest, former: 'away' | 'removed' | 'unasked'): Manifest {
   const { network, load, phases } = manifest
-  const others = manifest.faults.filter(fault => !partyHitBy(fault) && fault.action !== 'oldWallet')
+  const others = everydayOf(manifest)
   const isUnasked = former === 'unasked'
   const isRemoved = isUnasked ? random.chance(0.6) : former === 'removed'
   const lastStatement = isUnasked ? random.pick(['early', 'late'] as const) : undefined
@@ -197,7 +273,7 @@ export function withStolenKey(
  */
 export function withKeyAndStoreLost(random: Random, manifest: Manifest): Manifest {
   const faultsMs = manifest.phases.faults
-  const others = manifest.faults.filter(fault => !partyHitBy(fault) && fault.action !== 'oldWallet')
+  const others = everydayOf(manifest)
   const at = random.between(faultsMs >> 1, faultsMs - 1)
   const revocation: Fault[] = [
     { ...once, at: random.below(300), action: 'kill', nodes: ['bank'] },

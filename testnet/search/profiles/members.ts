@@ -85,12 +85,33 @@ export function withRemovedAuditor(random: Random, manifest: Manifest): Manifest
   return { ...manifest, faults: [...faults, restarts, ...removals] }
 }
 
+/** The authority removes the second auditor, while wallets may be interrupted again and again. */
+export function withRemovalOfAuditor(random: Random, manifest: Manifest): Manifest {
+  const { network, phases, faults } = manifest
+  const removal: Fault = { ...once, at: random.below(phases.faults), action: 'remove', member: 'auditor-2' }
+  const restarts: Fault[] = random.chance(0.5) ? [{ ...once, at: 0, every: 3_000, action: 'restartWallets' }] : []
+  return { ...manifest, network: { ...network, auditors: 2 }, faults: [...faults, removal, ...restarts] }
+}
+
+/** Returns the faults with another name wherever they name the first bank. */
+const aimedAt = (bank: string, faults: readonly Fault[]): Fault[] =>
+  JSON.parse(JSON.stringify(faults), (_, value) => (value === 'bank' ? bank : value))
+
+/** The till and its clients use the second bank, and their auditor the first. The bank's faults usually hit the second. */
+export function withChannelsAtSecondBank(random: Random, manifest: Manifest): Manifest {
+  const { network, load, faults } = manifest
+  return {
+    ...manifest,
+    network: { ...network, banks: 2 },
+    load: { ...load, channels: { ...load.channels!, bank: 'bank-2' } },
+    faults: aimedAt(random.pick(['bank', 'bank-2', 'bank-2']), faults),
+  }
+}
+
 /** Adds a second bank. The bank's faults hit one of the two, and usually some party moves between them. */
 export function withTwoBanks(random: Random, manifest: Manifest): Manifest {
   const { network, load } = manifest
-  const hit = random.pick(['bank', 'bank-2'])
-  // Replaces the bank's name wherever a fault has it.
-  const faults: Fault[] = JSON.parse(JSON.stringify(manifest.faults), (_, value) => (value === 'bank' ? hit : value))
+  const faults = aimedAt(random.pick(['bank', 'bank-2']), manifest.faults)
   const party = random.pick(['users', 'users', 'auditor', load.channels ? 'till' : 'vendor-1'])
   // A restored wallet looks for its later orders only at the bank that its backup names, so its user must not move.
   const isRestored = party === 'users' && faults.some(({ action }) => action === 'restoreWallets')

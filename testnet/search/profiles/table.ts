@@ -4,19 +4,16 @@
 // Every seed draws the usual faults (usual.ts). It then adds a subset of the fault profiles in the table below. The seed's
 // range and its last digits choose that subset, so that a search can be aimed, and `--list seeds` prints how they do.
 //
-// No seed draws these combinations. They are outside the fault model, and would end with some books out of order:
-// - An auditor is removed on slow links, or while users restore their wallets.
-// - Users restore their wallets and change their bank.
-// - A wallet gets an old store while its bank's certificate has expired.
+// No seed draws these combinations, because each has two disasters:
+// - An auditor is removed without warning while users restore their wallets.
 // - A bank or an auditor loses both store and key, outside the profiles that are made for this.
 // - An auditor loses its store, and a vendor is revoked for good.
-//
-// No seed draws these either, and tests cover only some of them:
 // - An auditor and a till lose their stores together.
-// - A channel is at the second bank.
-// - A restored wallet has changed its bank or auditor since the backup.
-// - A thief of an auditor's key makes payments look approved, for a user to present at an honest till later (`bait`).
-//   Meanwhile the bank loses its store, or one block holds both a signed and an unsigned copy of such a payment.
+// - A thief of an auditor's key makes payments look approved, for a user to present at an honest till later (`bait`),
+//   and the bank loses its store.
+//
+// No load does these, so only tests can show them:
+// - One block holds both a signed and an unsigned copy of such a bait.
 // - A new bank is dishonest, a vendor redirects, or a user chooses an absurd deadline.
 import { Random } from '../../../consensus/random.ts'
 import type { Manifest } from '../../experiments/file/manifest.ts'
@@ -29,7 +26,7 @@ import * as disasters from './disasters.ts'
 import * as loads from './loads.ts'
 import * as members from './members.ts'
 import { withSparseGraph } from './sparse-graphs.ts'
-import { drawUsual, hasSlowLinks } from './usual.ts'
+import { drawUsual, hasSlowLinks, type Kind } from './usual.ts'
 import { withValidatorChanges } from './validator-changes.ts'
 
 /** Adds one kind of trouble to a schedule. It may change the schedule's times, and remove faults that do not go with it. */
@@ -53,9 +50,14 @@ const profiles = {
   twoBanks: { stream: 84, add: members.withTwoBanks, onSlowLinks: true },
   overlappingFaults: { stream: 90, add: members.withOverlappingFaults },
   newAuthority: { stream: 112, add: members.withNewAuthority },
+  slowRemoval: { stream: 114, add: members.withRemovalOfAuditor, onSlowLinks: true },
+  channelsElsewhere: { stream: 115, add: members.withChannelsAtSecondBank },
   validatorChanges: { stream: 110, add: withValidatorChanges, onSlowLinks: true },
   // Lost stores and stolen keys
   restoredWallets: { stream: 83, add: disasters.withRestoredWallets },
+  movedWallets: { stream: 116, add: disasters.withMovedWallets },
+  walletsAtExpiredBank: { stream: 117, add: disasters.withWalletsAtExpiredBank },
+  blackouts: { stream: 118, add: disasters.withBlackouts },
   twoLostStores: { stream: 85, add: disasters.withTwoLostStores },
   restoredBank: { stream: 101, add: disasters.withRestoredBank },
   restoredBankIfOdd: { stream: 101, add: disasters.withRestoredBank, isFor: seed => seed % 2 === 1 },
@@ -150,6 +152,8 @@ interface Range {
   readonly repeats?: true
   /** A schedule that has slow links throughout gets none of the profiles, not even those with `onSlowLinks`. */
   readonly needsFastLinks?: true
+  /** What the usual schedule is like, instead of drawing that. */
+  readonly kind?: Partial<Kind>
 }
 
 const range = (from: number, adds: Range['adds'], draws: string, options?: Partial<Range>): Range => ({
@@ -160,6 +164,7 @@ const range = (from: number, adds: Range['adds'], draws: string, options?: Parti
 })
 
 const overlapping = ['admissions', 'events', 'overlappingFaults'] as const
+const fast = { kind: { isSlow: false } }
 const changes = ['denominations', 'validatorChanges'] as const
 
 // biome-ignore format: a table
@@ -184,6 +189,11 @@ const ranges: readonly Range[] = [
   range(8_900_000, ['restoredBankIfOdd', 'newAuthority'], 'the authority is replaced, perhaps cut off; on odd seeds the bank goes back too'),
   range(9_000_000, ['impostor'], 'a thief answers in the place of the bank (even seeds) or the auditor'),
   range(9_500_000, ['events', 'impostor'], 'the same, while other parties have rare events'),
+  range(9_600_000, ['slowRemoval'], 'an auditor is removed while all links are slow', { kind: { isSlow: true, isBusy: false } }),
+  range(9_650_000, ['movedWallets'], 'users restore their wallets, and change their bank (even seeds) or auditor before or after that', fast),
+  range(9_700_000, ['walletsAtExpiredBank'], "wallets go back to a backup or an old copy while their bank's certificate has expired", fast),
+  range(9_750_000, ['channelsElsewhere'], 'channels are at the second bank, which the usual faults hit', { kind: { isSlow: false, hasChannels: true } }),
+  range(9_800_000, ['blackouts'], 'all lose their power at once, amid slow writes, deposits and debits', fast),
   range(10_000_000, ['slowMotion'], 'all ranges above again, events included, in slow motion: faults last for minutes', { repeats: true }),
   range(tightLimitsFrom, [], 'all ranges above again, with tiny windows, pages and caches', { repeats: true }),
   range(90_000_000, changes, 'validators change amid crashes, partitions and twins; pruning, denominations and refunds'),
@@ -197,10 +207,10 @@ const rangeOf = (seed: number): Range => ranges.findLast(({ from }) => from <= s
 
 /** Draws the experiment of a seed. At most f validators lie or lose their stores. */
 export function drawExperiment(seed: number): Manifest {
-  const { from, adds, repeats, needsFastLinks } = rangeOf(seed)
+  const { from, adds, repeats, needsFastLinks, kind } = rangeOf(seed)
   const { manifest, faulty, isComplete } = repeats
     ? { manifest: drawExperiment(seed % from), faulty: [], isComplete: false }
-    : drawUsual(seed, adds.includes('validatorChanges'))
+    : drawUsual(seed, adds.includes('validatorChanges'), kind)
   const isSlow = hasSlowLinks(manifest)
   if (isComplete || (isSlow && needsFastLinks)) return manifest
   return adds

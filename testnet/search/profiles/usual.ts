@@ -18,7 +18,7 @@ const slowMs = 8_000
 const busyMs = 6_000
 
 /** Rare properties of a schedule, on which its other draws depend. */
-interface Kind {
+export interface Kind {
   /** Messages take longer than half a view timeout throughout the run. */
   readonly isSlow: boolean
   /** Tokens expire within the run. */
@@ -49,12 +49,12 @@ interface UsualSchedule {
 
 /**
  * Draws the network, the load and the usual faults of a seed. If its validators will change, tokens expire twice as often,
- * so that there is something to prune, and the schedule is never complete.
+ * so that there is something to prune, and the schedule is never complete. `given` overrides what is drawn of its kind.
  */
-export function drawUsual(seed: number, willChange: boolean): UsualSchedule {
+export function drawUsual(seed: number, willChange: boolean, given?: Partial<Kind>): UsualSchedule {
   const random = new Random(seed).fork(77)
   const count = random.pick([4, 4, 4, 4, 5, 7])
-  const kind = drawKind(random, seed, willChange)
+  const kind = { ...drawKind(random, seed, willChange), ...given }
   const auditors = random.pick([1, 2])
   const validators = validatorNames(count)
   const heavy = random.shuffle(validators).slice(0, faultsTolerated(count))
@@ -83,7 +83,7 @@ export function drawUsual(seed: number, willChange: boolean): UsualSchedule {
   const attack = kind.isSlow ? [] : drawAttack(random, named, kind, drawn.network.byzantine)
   // A flood of forgeries attacks the processors. It takes long to simulate, so it is the only fault of its schedule.
   const isPlain = !kind.isSlow && !kind.isBusy && !('kilobytesPerSecond' in drawn.network)
-  if (isPlain && random.chance(0.02) && !isLying && !willChange) {
+  if (isPlain && random.chance(0.02) && !isLying && !willChange && !given) {
     const faults = [{ for: '1s', flood: { by: 'auditor', what: 'forgeries', perSecond: 8 } }]
     // validators give a quarter of their time to these four seconds of checks
     const long = { phases: { ...drawn.phases, faults: '24s' }, load: { ...drawn.load, rate: 4 } }

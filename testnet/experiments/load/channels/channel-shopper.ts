@@ -267,6 +267,7 @@ export class ChannelShopper {
       unit: String(load.unit),
       paymentsMax: load.payments,
       ...(load.crowd > 0 && { isCrowded: true as const }),
+      ...(load.bank && { bank: load.bank }),
     }
     this.#see({ type: 'channel', channel, client: this.#home.name, till, ...behaviours, ...terms })
   }

@@ -44,14 +44,14 @@ export async function makeTill(network: NetworkFiles, till: Actor, load: Channel
     paymentsMax: Math.max(load.payments, load.crowd > 0 ? ofCrowd.payments : 0),
     suites: Object.keys(lockSuites),
   }
-  await makeVendor(network, till, [], { channels })
+  await makeVendor(network, till, [], { channels, bank: load.bank ?? network.bank.name })
   await openAccounts(network, [till])
 }
 
 /** Creates a client's folder, with money for all of its channels. */
 export async function makeClient(network: NetworkFiles, client: Actor, till: Actor, load: ChannelRates): Promise<void> {
   const needed = BigInt(load.unit) * BigInt(load.payments) * BigInt(load.each)
-  await openUser(openNetworkClient(network), client.name, needed)
+  await openUser(openNetworkClient(network), client.name, needed, { bank: load.bank ?? network.bank.name })
   const order: ChannelOrder = { load, till: till.name }
   writeJson(orderFileOf(client.folder), order)
 }
