@@ -31,9 +31,11 @@ describe('an own stream', () => {
       [3, 'c'],
     ] as const)
       expect(check(number, digest)).not.toThrow()
-    expect(check(4, 'd')).toThrow(behind)
-    expect(check(2, 'other')).toThrow(behind)
-    expect(check(1, 'other')).toThrow(behind)
+    expect(check(4, 'd')).toThrow('up to number 4, this store only up to 3')
+    for (const number of [1, 2, 3]) {
+      expect(check(number, 'other')).toThrow(behind)
+      expect(check(number, 'other')).toThrow(`another record under number ${number}`)
+    }
     expect(() => checkAgainstLedger(emptySequence, { number: 1, digest: 'a' }, 'records')).toThrow(behind)
   })
 })

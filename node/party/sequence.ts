@@ -47,9 +47,12 @@ export function checkAgainstLedger(sequence: OwnSequence, ledger: SequenceHead, 
   const own = [sequence.decided, ...sequence.open].find(head => head.number === ledger.number)
   // if the ledger seems to be behind, the validators that answered are still catching up
   if (ledger.number < sequence.decided.number || own?.digest === ledger.digest) return
+  const stored = own
+    ? `and this store has another record under number ${own.number}`
+    : `this store only up to ${nextInSequence(sequence).number - 1}`
   throw new MupibError(
     'store_behind',
-    `the ledger holds ${what} up to number ${ledger.number}, this store only up to ${nextInSequence(sequence).number - 1}: it is an old copy, or the key is stolen`,
+    `the ledger holds ${what} up to number ${ledger.number}, ${stored}: it is an old copy, or the key is stolen`,
     { hint: oldCopyHint },
   )
 }
