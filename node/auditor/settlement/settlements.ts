@@ -74,7 +74,8 @@ export class Settlements {
   /** Settles a payment: from now on its vendor is due the money. */
   settle({ digest: payload, payment: taken }: Pick<OpenPayment<TakenPayment>, 'digest' | 'payment'>): Change {
     const { worth, payment } = taken
-    this.#context.journal.calendar.reached(payment.time)
+    const { calendar } = this.#context.journal
+    calendar.reached(payment.time)
     const { withholdingBp } = this.#context.home.own
     const vendor = toHex(taken.vendor)
     const { totals, transfer: amount } = settlePayment(this.totalsOf(vendor), worth, withholdingBp)
@@ -83,7 +84,8 @@ export class Settlements {
     const about = { payload, vendor, vendorName: payment.details.vendor, worth, withholdingBp, due, time: Date.now() }
     // An old copy may hold a payment that the lost store went on to settle, perhaps at another bank.
     const perhapsPaidAt = transfer && this.#context.guards.perhapsPaidAt(payment)
-    return this.#put({ ...about, transfer, perhapsPaidAt }, totals, transfer !== undefined)
+    const change = this.#put({ ...about, transfer, perhapsPaidAt }, totals, transfer !== undefined)
+    return { ...change, operations: [...change.operations, ...calendar.rowsToReopen(payment.time)] }
   }
 
   /** Returns whether a lost store had settled the payment and its vendor has not presented it again yet. */

@@ -20,8 +20,8 @@
 // BN9 A copy that is behind may have booked on its own, with `--offline` or as a resumed snapshot. Such a booking may
 //    take the same money, name or number as a confirmed one, and the books cannot undo every kind. So a recovery refuses
 //    a copy with an item that no note has, and the operator recovers an earlier copy or an empty store.
-// BN10 A recovery books items in the order of their notes, each with the date that its note has. All that followed an
-//    import waits for its file. So credits wait, are charged back and are decided as they were in the lost store.
+// BN10 A recovery books items and withdrawals in the order of their publications, each with the date that it has there. All
+//    that followed an import waits for its file. So credits wait, are charged back and are decided as they were in the lost store.
 // BN11 After a start, the bank opens no channel until the ledger has accepted a publication that it has signed since, if
 //    need be an empty note. A validator may hold an undecided publication of a lost store, and release it at any time
 //    before that. The channel's client could then have both its tokens and a channel for the same money. `bank serve --recover`

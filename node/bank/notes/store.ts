@@ -6,15 +6,24 @@ import { codec, column, table } from '../../party/table.ts'
 import type { Database, WriteOp } from '../../platform/storage/database.ts'
 import { type Dismissal, fitsNote, type Imported, type Item } from './note.ts'
 
+/** The debit for an order that a lost store has filled. `holder` is a key in hex, and `time` is the publication's `issuedAt`. */
+export interface LostWithdrawal {
+  readonly kind: 'withdrawal'
+  readonly holder: string
+  readonly order: string
+  readonly time: number
+}
+
 /** What a recovered store lacks. */
 export type Lacking =
   | Exclude<Item, { kind: 'dismissal' | 'upgrade' }>
+  | LostWithdrawal
   /** A publication that the bank could not read. */
   | { readonly kind: 'sealed' }
   /** Whatever was booked between the copy's last entry and the bank's first note. The time is 0 without any entry. */
   | { readonly kind: 'unnoted'; readonly since: number }
 
-/** The number of a publication, and of an item in it from 1 on. 0 stands for the whole publication. */
+/** The number of a publication, and of an item or an order in it from 1 on. 0 stands for the whole publication. */
 export type NotePlace = readonly [publication: number, item: number]
 
 export interface Missing {

@@ -13,10 +13,17 @@ import type { AccountId } from '../accounts/accounts.ts'
 import type { BankContext } from '../context.ts'
 import type { ItemText } from '../extension.ts'
 import { type ExtensionItem, unsealNote } from '../notes/note.ts'
-import { beforeNotes, type Lacking, type Missing, type NotePlace, type NoteStanding } from '../notes/store.ts'
+import {
+  beforeNotes,
+  type Lacking,
+  type LostWithdrawal,
+  type Missing,
+  type NotePlace,
+  type NoteStanding,
+} from '../notes/store.ts'
 import { collectAllDebts } from './debts.ts'
 import { isDisowned } from './lost-tokens.ts'
-import { extensionKindOf, rebook } from './rebooking.ts'
+import { extensionKindOf, rebook, rebookWithdrawal } from './rebooking.ts'
 
 /** A missing item as the operator sees it. */
 export interface MissingRow extends ItemText {
@@ -96,6 +103,7 @@ async function settle(
 ): Promise<boolean> {
   const { notes } = context
   const { place, item } = row
+  if (item.kind === 'withdrawal') return rebookWithdrawal(context, place, item).then(() => true)
   try {
     if (!(await book(context, place, item, isInTurn))) return false
   } catch (error) {
@@ -133,7 +141,7 @@ export const advice = {
   wait: 'it is booked as soon as the items before it are',
 } as const
 
-function describe(context: BankContext, [publication]: NotePlace, item: Lacking): ItemText {
+function describe(context: BankContext, [publication]: NotePlace, item: Exclude<Lacking, LostWithdrawal>): ItemText {
   const { accounts, home } = context
   const nameOf = (key: AccountId): string => accounts.account(accounts.heirOf(key))?.name ?? `the key ${key}`
   switch (item.kind) {
@@ -179,6 +187,8 @@ export async function listMissing(context: BankContext, filesOnly = false): Prom
   const rows: MissingRow[] = []
   let lacksImport = false
   for await (const { place, item, cause } of context.notes.missing()) {
+    // A withdrawal waits only for an import that is listed, and nobody may dismiss it.
+    if (item.kind === 'withdrawal') continue
     if (filesOnly && !isOrdered(context, item) && item.kind !== 'unnoted') continue
     const text = describe(context, place, item)
     const id = idOf(place, item)

@@ -5,6 +5,7 @@
 // expired tokens. Auditors still answer the payments that they held at the revocation.
 import { setImmediate } from 'node:timers/promises'
 import { bytesEqual, toHex } from '../../../proto/bytes.ts'
+import { decodeHeader } from '../../../proto/chain.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { createAmount } from '../../../proto/money.ts'
@@ -153,11 +154,12 @@ export class Returns {
   /** Refunds the tokens that a decided return has consumed, in one write with `operations`. */
   async refund(record: Return, { digest, answer }: OwnRecordAnswer, operations: readonly WriteOp[]): Promise<void> {
     await this.#context.books.run(async () => {
-      const { log, accounts, recovery } = this.#context
+      const { log, accounts, recovery, calendar } = this.#context
       // Refund to the holder's newest key, because any debts of the holder have moved there.
       const holder = accounts.heirOf(toHex(record.user))
       const draft = this.#context.draft()
-      const time = Date.now()
+      // A deferred refund goes through `cash`, and must leave the period of a lost return alone.
+      const time = accounts.account(holder) ? calendar.firstDate(decodeHeader(answer.header).time) : Date.now()
       let amount = 0n
       for (const { publication, index } of verdictsOf(answer.transactionLeaves).filter(isRefundable)) {
         // The ledger has certified two uses of this token, so more than f validators are Byzantine. Do not pay for it

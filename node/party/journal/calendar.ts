@@ -5,13 +5,14 @@
 // wrong. The search passes over such entries, and a table lists them.
 //
 // Limit: A party that starts while its clock is ahead dates its entries by that clock until it is corrected, and so does a
-// command with `--offline`. Those entries count in the period of their date.
+// command with `--offline`. Those entries count in the period of their date. A report under such a clock also dates later
+// entries ahead, until another party confirms the corrected clock.
 //
 // Limit: Each report on a period, and each page of its statements, reads the list of all later backdated entries.
 //
-// Limit: A recovery restores the first date only of what a bank's notes have. Transfers, redemptions, sales and verdicts get
-// the time of their signature or block. Withdrawals, returns, channels, expiries, sales without a transfer, and imports that
-// 0.5.0 has noted get the day of the recovery.
+// Limit: A recovery restores the first date only of what a bank's notes have. Withdrawals, returns, transfers,
+// redemptions, sales and verdicts get the time of their signature or block. Channels, expiries, sales without a transfer,
+// returns to an account that the copy lacks, and imports that 0.5.0 has noted get the day of the recovery.
 import { uptime } from 'node:os'
 import { MupibError } from '../../../proto/errors.ts'
 import { clockSkewMsMax } from '../../platform/http/signed-http.ts'
@@ -113,6 +114,21 @@ export class Calendar {
     if (passed <= this.#earliest) return []
     this.#closedUpTo = passed
     return [this.#closed.put([], passed)]
+  }
+
+  /** True if a period was reported that has not ended by the clock. The clock was ahead then, or it is behind now. */
+  get isClosedAhead(): boolean {
+    return this.#earliest > Date.now() + clockSkewMsMax
+  }
+
+  /**
+   * Reopens what was reported beyond the present, if the time of a block or of another party's signature agrees with the
+   * clock. Neither is enough alone: a clock may step back, and a signature may be old. The caller writes the rows at once.
+   */
+  rowsToReopen(time: number): WriteOp[] {
+    if (!this.isClosedAhead || Math.abs(time - Date.now()) > clockSkewMsMax) return []
+    this.#closedUpTo = Date.now()
+    return [this.#closed.put([], this.#closedUpTo)]
   }
 
   #latestAt(entry: number): number | undefined {
