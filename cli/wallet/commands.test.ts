@@ -225,6 +225,23 @@ it.for([
   world.address('auditor', auditor)
   const recovered = await run('user', 'recover', '--dir', wallet.home.dir)
   expect([recovered.exitCode, world.moneyOf(wallet)]).toEqual([exitCode, money])
+  expect(recovered.output.includes('credits unspent tokens to the account')).toBe(date === 'expiry')
+})
+
+it.for([['recover'], ['return', '--all']])('%s says that the bank has credited expired tokens', async command => {
+  world = await PartyWorld.start()
+  await world.scriptedAuditor()
+  const wallet = await world.wallet('alice', 5)
+  await wallet.withdraw(5)
+  await wallet.close()
+  const { expiry } = (await world.bank.publications()).at(-1)
+  vi.useFakeTimers({ toFake: ['Date'], now: expiry + world.bank.home.own.redemptionMs, shouldAdvanceTime: true })
+  onTestFinished(() => void vi.useRealTimers())
+  await world.bank.expireDue(Date.now())
+  const { entries, returns = entries, balance } = json(await run('user', ...command, '--dir', wallet.home.dir))
+  const credited = { refunded: 0, credited: 5, reason: expect.stringContaining('is in the account') }
+  expect([returns, balance.totals, world.moneyOf(wallet)]).toMatchObject([[credited], { returned: 5, lost: 0 }, 5n])
+  expect(json(await run('user', 'history', '--dir', wallet.home.dir))[0]).toMatchObject(credited)
 })
 
 it('return --all does not end well while an order is open, and begins nothing if the bank refuses the wallet', async () => {

@@ -121,7 +121,8 @@ const balanceText = (balance: Json, money: Money): string =>
     ['too old to pay', balance.payByPassed],
     [
       'expired',
-      balance.expired && `${balance.expired} (after an outage, "mupib user return --all" may still bring money)`,
+      balance.expired &&
+        `${balance.expired} (the bank credits them to the account; "mupib user return --all" clears them)`,
     ],
     ['of other banks', balance.ofOtherBanks || undefined],
     ['open entries', balance.open],

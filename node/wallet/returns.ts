@@ -89,21 +89,22 @@ export function signReturn(home: WalletHome, number: number, of: readonly LooseT
 /** How long a return waits for the auditor, in milliseconds. A silent auditor must not hold back a user's money. */
 const auditorWaitMs = 1_000
 
-/**
- * Sends a return, and returns how many tokens the bank refunded. Idempotent: the bank recognizes a return by its bytes.
- */
-async function sendReturn({ home, parties }: WalletContext, bank: string, { payment }: ReturnEntry): Promise<number> {
+type Counts = Record<'refunded' | 'credited', number>
+
+/** Sends a return, and returns for how many tokens the account has got money. Idempotent: the bank recognizes a return by its bytes. */
+async function sendReturn({ home, parties }: WalletContext, bank: string, { payment }: ReturnEntry): Promise<Counts> {
   const body = returnToJson(payment)
-  const reply = await parties.bank<{ refundedTokens?: unknown }>(bank, bankRequests.returnTokens({ body }))
-  const refunded = Number(reply.refundedTokens)
-  if (!Number.isSafeInteger(refunded) || refunded < 0 || refunded > payment.tokens.length)
+  const reply = await parties.bank<Record<string, unknown>>(bank, bankRequests.returnTokens({ body }))
+  const [refunded, credited] = [Number(reply.refundedTokens), Number(reply.creditedTokens ?? 0)]
+  const isCount = (count: number): boolean => Number.isSafeInteger(count) && count >= 0
+  if (!isCount(refunded) || !isCount(credited) || refunded + credited > payment.tokens.length)
     throw new MupibError('malformed', 'the bank does not say how many tokens it refunded')
   // From now on the auditor declines these tokens if an old copy of this wallet pays with them. It hears of the return
   // only after the bank, because the tokens of a return that never arrives are still good in a restored wallet.
   const showToAuditor = async (): Promise<unknown> =>
     parties.auditor(home.own.auditor, auditorRequests.noteReturn({ body }))
   await atMost(auditorWaitMs, showToAuditor()).catch(() => {})
-  return refunded
+  return { refunded, credited }
 }
 
 /**
@@ -123,20 +124,25 @@ export async function finishReturn(
   const { digest, payment } = entry
   const bank = state.bankOf(entry)
   const epoch = state.keyEpochOf(bank)
-  let refunded = 0
+  let counts: Counts = { refunded: 0, credited: 0 }
   try {
     // The ledger decides no return of a removed bank, so its tokens are lost and nothing is sent.
-    if (!home.members.hasEnded('bank', bank)) refunded = await sendReturn(context, bank, entry)
+    if (!home.members.hasEnded('bank', bank)) counts = await sendReturn(context, bank, entry)
   } catch (error) {
     const smaller = round < roundsMax && (await recovery.shrinkReturn(entry, epoch, toMupibError(error)))
     if (!smaller) throw error
     return smaller.refunded === undefined ? finishReturn(context, recovery, smaller, round + 1) : smaller
   }
-  const done = { ...entry, refunded }
+  const { refunded, credited } = counts
+  const done = { ...entry, refunded, ...(credited > 0 && { credited }) }
   const { tokens } = payment
   const writeOff = state.store.putWriteOff({ ...epoch, returnedAt: payment.time, tokens })
   const orders = refunded === tokens.length ? changeOrders(context, entry, bank) : []
-  await state.record([done, ...orders], { type: 'returned', to: digest, tokens, refunded }, writeOff)
+  await state.record(
+    [done, ...orders],
+    { type: 'returned', to: digest, tokens, refunded: refunded + credited },
+    writeOff,
+  )
   return done
 }
 

@@ -101,7 +101,7 @@ export interface TokenTotals {
   readonly received: number
   readonly spent: number
   readonly returned: number
-  /** Returned without a refund, or found to be used after a restore. */
+  /** Returned without a refund or an expiry credit, or found to be used after a restore. */
   readonly lost: number
 }
 

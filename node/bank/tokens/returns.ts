@@ -35,6 +35,8 @@ export interface Returned {
   readonly refunded: number
   /** Their value, in minor units. */
   readonly amount: bigint
+  /** Number of the other tokens whose value the holder's account has got since they expired. */
+  readonly credited: number
   /**
    * The balance of the holder's account afterwards, in minor units; 0 if only a later key of the holder has an account.
    */
@@ -90,7 +92,18 @@ export class Returns {
     const consumed = payment.tokens.filter((_, at) => isRefundable(verdicts[at]!))
     const amount = consumed.reduce((sum, { group }) => sum + group.value, 0n)
     const balance = accounts.balanceOf(account) ?? 0n
-    return { number, payload, record: digest, tokens: verdicts, refunded: consumed.length, amount, balance }
+    const counts = { refunded: consumed.length, credited: this.#countCredited(account, payment.tokens) }
+    return { number, payload, record: digest, tokens: verdicts, ...counts, amount, balance }
+  }
+
+  /** An expiry credit covers all tokens of a holder in a publication that are neither redeemed nor returned. */
+  #countCredited(holder: AccountId, tokens: readonly LooseToken[]): number {
+    const draft = this.#context.draft()
+    let count = 0
+    for (const [publication, own] of Map.groupBy(tokens, ({ group }) => group.publication))
+      if (draft.isCredited(publication, holder))
+        count += own.filter(({ index }) => draft.unusable(publication, [index]) === undefined).length
+    return count
   }
 
   /** Returns a holder's tokens in undecided returns, also in those that still wait for their turn. */

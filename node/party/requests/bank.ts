@@ -105,6 +105,8 @@ export const bankRequests = {
       tokens: list(object({ serial: text, verdict: text, reason: text })),
       refundedTokens: count,
       refundedAmount: amount,
+      /** Expired tokens whose value is in the account already. */
+      creditedTokens: count,
       balance: amount,
     }),
   }),
