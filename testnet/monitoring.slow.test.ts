@@ -4,6 +4,7 @@ import { once } from 'node:events'
 import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { parse } from 'yaml'
 import { mupib } from '../cli/testing/programs.ts'
 import { getText } from '../node/platform/http/exchange.ts'
 import { eventually } from '../node/testing/waiting.ts'
@@ -35,6 +36,15 @@ test('every alert has a test, and links to a heading of the manual', () => {
   expect(read('alerts.yml').match(/runbook_url: docs\/.+\.md#.+/g)).toHaveLength(alerts.length)
 })
 
+test('each secret has a job of its own, and the job of the validators has none', () => {
+  const { scrape_configs: jobs } = parse(read('prometheus.yml').replaceAll('# authorization', 'authorization'))
+  expect(jobs.map(job => [job.file_sd_configs[0].files, job.authorization?.credentials_file])).toEqual([
+    [['targets.json'], undefined],
+    [['bank.json'], 'bank.token'],
+    [['auditor.json'], 'auditor.token'],
+  ])
+})
+
 test.skipIf(!hasPrometheus)('promtool accepts the configuration, and the rules pass their tests', () => {
   promtool(['check', 'config', 'prometheus.yml'])
   promtool(['test', 'rules', 'alerts.test.yml'])
@@ -58,18 +68,22 @@ describe.skipIf(!hasPrometheus || !postgresPrograms())('Prometheus beside a netw
   const valuesOf = async (query: string): Promise<number[]> =>
     (await ask('query', { query })).result.map(({ value }) => Number(value[1]))
 
-  const writeToken = (folder: string) => fs.writeFileSync(path.join(folder, 'metrics.token'), `${'ab'.repeat(32)}\n`)
+  const writeToken = (folder: string, party: string, name = 'metrics.token') =>
+    fs.writeFileSync(path.join(folder, name), `${party.repeat(8)}\n`)
 
   /** Starts Prometheus with the shipped configuration, but quicker. */
-  async function startPrometheus(folder: string): Promise<void> {
+  async function startPrometheus(folder: string, lists: Record<string, string[]>): Promise<void> {
     fs.cpSync(shipped, folder, { recursive: true })
     fs.writeFileSync(
       path.join(folder, 'prometheus.yml'),
-      read('prometheus.yml').replaceAll('15s', '2s').replace('# authorization', 'authorization'),
+      read('prometheus.yml').replaceAll('15s', '2s').replaceAll('# authorization', 'authorization'),
     )
-    writeToken(folder)
-    const targets = addresses.map(address => new URL(address).host)
-    fs.writeFileSync(path.join(folder, 'targets.json'), JSON.stringify([{ targets }]))
+    for (const party of ['bank', 'auditor']) writeToken(folder, party, `${party}.token`)
+    for (const [name, urls] of Object.entries(lists))
+      fs.writeFileSync(
+        path.join(folder, `${name}.json`),
+        JSON.stringify([{ targets: urls.map(url => new URL(url).host) }]),
+      )
     const listen = `127.0.0.1:${(await reservePorts(network.files.dir, 1))[0]}`
     const flags = ['--config.file=prometheus.yml', '--storage.tsdb.path=data', `--web.listen-address=${listen}`]
     prometheus = spawn('prometheus', flags, { cwd: folder, stdio: 'ignore' })
@@ -84,14 +98,19 @@ describe.skipIf(!hasPrometheus || !postgresPrograms())('Prometheus beside a netw
     const { files } = network
     editConfig(files.auditor.configFile, () => ({ limits: { banks: { bank: '1000' } } }))
     for (const actor of [files.bank, files.auditor]) {
-      writeToken(actor.folder)
+      writeToken(actor.folder, actor.name)
       await restartActor(actor)
     }
     const standby = await addSecondMachine(files, files.bank)
-    writeToken(standby.folder)
+    writeToken(standby.folder, 'bank')
     await restartActor(standby, asStandby)
-    addresses = [...files.validators, files.bank, standby, files.auditor, ...files.vendors].map(addressOf)
-    await startPrometheus(path.join(scratch.folder, 'prometheus'))
+    const lists = {
+      targets: [...files.validators, ...files.vendors].map(addressOf),
+      bank: [files.bank, standby].map(addressOf),
+      auditor: [addressOf(files.auditor)],
+    }
+    addresses = Object.values(lists).flat()
+    await startPrometheus(path.join(scratch.folder, 'prometheus'), lists)
     for (const command of [
       'user create alice',
       'bank open alice',
@@ -101,7 +120,7 @@ describe.skipIf(!hasPrometheus || !postgresPrograms())('Prometheus beside a netw
       'auditor flush',
     ])
       expect(await mupib(...command.split(' '), '--dir', files.dir), command).toMatchObject({ exitCode: 0 })
-    await soon(async () => expect(await valuesOf('up')).toEqual(addresses.map(() => 1)))
+    await soon(async () => expect(await valuesOf('up{job="mupib"}')).toEqual(addresses.map(() => 1)))
   }, 5 * failureLimitMs)
 
   afterAll(async () => {

@@ -15,7 +15,7 @@ tests:
           - exp_labels: { severity: critical, job: mupib, instance: bad }
             exp_annotations:
               summary: bad does not answer.
-              description: If it has left permanently, remove it from targets.json.
+              description: If it has left permanently, remove it from Prometheus' targets.
               runbook_url: docs/operating/troubleshooting.md#a-process-does-not-serve
 
   - interval: 1m

@@ -1,4 +1,4 @@
-# Alert rules for Prometheus. They expect all processes of one network in the job `mupib`; see ../monitoring.md.
+# Alert rules for Prometheus. They expect all processes of one network to have the label job="mupib"; see ../monitoring.md.
 groups:
   - name: mupib-processes
     rules:
@@ -8,7 +8,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} does not answer."
-          description: If it has left permanently, remove it from targets.json.
+          description: If it has left permanently, remove it from Prometheus' targets.
           runbook_url: docs/operating/troubleshooting.md#a-process-does-not-serve
 
       - alert: MupibServerErrors
