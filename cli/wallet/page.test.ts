@@ -2,15 +2,24 @@ import { gzipSync } from 'node:zlib'
 import { describe, expect, it } from 'vitest'
 import { bytesOfHex } from '../../proto/bytes.ts'
 import { agreedSecret, randomSeed, signingKeyFromSeed, signUntagged } from '../../proto/crypto/keys.ts'
+import { genesisToJson } from '../../proto/genesis.ts'
+import { testGenesis } from '../../proto/testing/fixtures.ts'
+import { folderWith } from '../testing/folder.ts'
 import { agreedOrigin } from './page/clock.ts'
 import { requireSodium } from './page/replaced/sodium.ts'
-import { pageFiles } from './page-files.ts'
+import { pageFiles, pageSettings } from './page-files.ts'
 
 // If this fails, the wallet has got an import that needs Node. Move it out of the wallet's way, or see `replaced`.
 it("builds the wallet's page without Node, in at most 150 kB with gzip", async () => {
   const files = await pageFiles({ genesis: '', services: {}, bank: 'bank', auditor: 'auditor' })
   expect(gzipSync(Object.values(files).join('')).length).toBeLessThan(150_000)
   expect(files['wallet.js']).not.toMatch(/\bDate\.now\b|new Date(?![\w(])(?!\)?\.getTime)/)
+})
+
+it('makes no page for a bank whose address has a path', async () => {
+  const services = JSON.stringify({ bank: 'https://example.org/bank', auditor: 'https://auditor.example.org' })
+  const at = folderWith({ 'genesis.json': genesisToJson(await testGenesis()), 'services.json': services })
+  expect(() => pageSettings(at('.'))).toThrow('has no address of bank')
 })
 
 describe("the page's stand-in for libsodium", () => {

@@ -20,15 +20,17 @@ const namesMax = 10
 export const someOf = (names: readonly string[]): string =>
   [...names.slice(0, namesMax), ...(names.length > namesMax ? ['…'] : [])].join(', ')
 
-const isAddress = (entry: unknown): entry is string =>
+/** Callers sign the path of a request as the service sees it, so a service's address can have no path of its own. */
+export const isServiceAddress = (entry: unknown): entry is string =>
   typeof entry === 'string' && /^https?:\/\/[^/]+\/?$/.test(entry) && URL.canParse(entry)
 
 /** Finds a service by its name. Throws `unreachable` if its address is unknown, `bad_config` if the file is damaged. */
 export function serviceNamed(servicesFile: string, name: string, role: Role): Peer {
   const listed = servicesIn(servicesFile)
   const entry = listed[name]
-  if (isAddress(entry)) return { base: onlyAt(entry), name, role }
-  if (Array.isArray(entry) && entry.length > 0 && entry.every(isAddress)) return { base: ownerAmong(entry), name, role }
+  if (isServiceAddress(entry)) return { base: onlyAt(entry), name, role }
+  if (Array.isArray(entry) && entry.length > 0 && entry.every(isServiceAddress))
+    return { base: ownerAmong(entry), name, role }
   throw new MupibError('unreachable', `no address of the ${role} ${name} is known`, {
     hint: `${servicesFile} lists ${someOf(Object.keys(listed)) || 'nobody'}; an address belongs there as http://HOST:PORT without a path`,
   })

@@ -618,6 +618,7 @@ describe('a payment that nobody answers', () => {
     const url = await world.serve('baker', server)
     for (const [vendor, offered, error] of [
       ['http://', good, /is no address/],
+      [`baker@${url}/till`, good, /is no address/],
       [url, {}, /names no vendor/],
       ['baker', null, /is none of our services/],
       ['baker', { ...good, certificate: await shown('butcher') }, /shows the certificate of butcher/],
