@@ -1,4 +1,5 @@
 // The commands `charter …` and `node ready`: they change the validators, the governors, the authority and the rules of a running network.
+import { oneAddress } from '../node/address-options.ts'
 import { timeIn } from '../terminal/durations.ts'
 import { followLinks, newFile, outputFile } from '../terminal/output-paths.ts'
 import { type Command, wholeNumber } from '../terminal/program.ts'
@@ -10,7 +11,7 @@ const withGenesis = (command: Command): Command =>
   command.option('--genesis <file>', 'genesis file (default: that of --dir)')
 
 const askingValidators = (command: Command): Command =>
-  withGenesis(command).option('--http <address>', 'the validator to ask (default: those of --dir)')
+  withGenesis(command).option('--http <address>', 'the validator to ask (default: those of --dir)', oneAddress)
 
 function addDraft(charter: Command): void {
   askingValidators(charter.command('draft'))

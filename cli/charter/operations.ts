@@ -1,6 +1,7 @@
 // The work of the commands `charter …` and `node ready`, from their options to what they print.
 import { join } from 'node:path'
 import { authorityKeyFile } from '../../node/authority/home.ts'
+import type { ValidatorAddress } from '../../node/platform/http/validator-address.ts'
 import { openKey } from '../../node/platform/runtime/encrypted-key.ts'
 import { genesisFileOf } from '../../node/platform/runtime/files.ts'
 import { readGenesis } from '../../node/platform/runtime/network-files.ts'
@@ -25,7 +26,7 @@ const dayMs = 86_400_000
 
 export interface NetworkOptions {
   readonly genesis?: string
-  readonly http?: string
+  readonly http?: ValidatorAddress
 }
 
 const genesisOf = ({ dir }: Output, { genesis }: NetworkOptions): Genesis => readGenesis(genesis ?? genesisFileOf(dir))

@@ -1,27 +1,25 @@
 // `console`: shows a network in the browser.
 import { aborted, interruptible } from '../../node/platform/runtime/interrupt.ts'
+import { parseAddresses, validatorsOption } from '../node/address-options.ts'
 import { pairs } from '../terminal/output.ts'
 import { type Command, wholeNumber } from '../terminal/program.ts'
 import type { WatchedValidator } from './watch.ts'
 
-const gather = (address: string, before: readonly string[]): string[] => [...before, address]
-
 interface Options {
-  readonly node: readonly string[]
+  readonly node?: readonly string[]
   readonly genesis?: string
   readonly port: number
 }
 
 /** Returns the validators with these addresses, or those in a directory. Throws `usage`, `bad_config`. */
 export async function validatorsOf(dir: string, nodes: readonly string[]): Promise<WatchedValidator[]> {
-  const { addressesOf, readStatus, validatorsIn } = await import('../node/status.ts')
+  const { readStatus, validatorsIn } = await import('../node/status.ts')
   if (nodes.length === 0) return validatorsIn(dir)
   const asked = await Promise.all(
-    nodes.map(async node => {
-      const http = addressesOf({ dir, http: node })[0]!
+    parseAddresses(nodes).map(async http => {
       // one that is down is watched all the same
       const told = await readStatus(http, {}).catch(() => undefined)
-      return { name: typeof told?.name === 'string' ? told.name : new URL(http).host, http }
+      return { name: typeof told?.name === 'string' ? told.name : new URL(http.url).host, http }
     }),
   )
   // names are the validators' own word, and the page looks them up by name
@@ -38,22 +36,22 @@ export function addConsoleCommand(program: Command): void {
   program
     .command('console')
     .description('a network in the browser: watch it, look anything up, verify what validators say')
-    .option('--node <url>', 'where a validator answers; may be repeated (default: those of --dir)', gather, [])
+    .option(...validatorsOption('--node'))
     .option('--genesis <file>', 'genesis file to verify by (default: that of --dir)')
     .option('--port <port>', 'port of the page (default: the system chooses)', wholeNumber(1, 65_535), 0)
     .addHelpText(
       'after',
-      "\nWith --node, put the validator's metrics.token into MUPIB_METRICS_TOKEN, or the page shows only its status.\n" +
+      "\nWith --node, name the file with the validator's metrics.token, or the page shows only its status.\n" +
         "If --dir holds an auditor's key, the search also finds payments, users and vendors.\n" +
         'To watch from another machine, give --port 4100, and run "ssh -L 4100:127.0.0.1:4100 SERVER" there.\n' +
         'Load the page only while this command runs: another user of the machine could take its port.',
     )
     .examples(
       'mupib console',
-      'mupib console --node http://127.0.0.1:4080 --genesis genesis.json',
+      'mupib console --node https://a.example.org=a.token --node https://b.example.org=b.token --genesis genesis.json',
       'mupib console --node http://127.0.0.1:4080 --dir auditor',
     )
-    .does(async (output, { node, genesis, port }: Options) => {
+    .does(async (output, { node = [], genesis, port }: Options) => {
       const { openConsole } = await import('./console.ts')
       const { validatorsIn } = await import('../node/status.ts')
       const { genesisFileOf } = await import('../../node/platform/runtime/files.ts')

@@ -2,6 +2,7 @@
 import { once } from 'node:events'
 import { type AddressInfo, createServer } from 'node:net'
 import { afterEach, expect, test, vi } from 'vitest'
+import { ValidatorAddress } from '../../node/platform/http/validator-address.ts'
 import type { ListedBlock, NodeEvent, NodeReader } from '../../node/validator/monitoring/http.ts'
 import { startHttp } from '../../node/validator/monitoring/http.ts'
 import { Browser, chromium, chromiumNote } from '../testing/browser.ts'
@@ -146,13 +147,13 @@ test.skipIf(!chromium)(
     const reader = { ...longReader(7), height: async () => ({ height: 7 }) }
     const { stop } = await startHttp(reader, { host: '127.0.0.1', port }, undefined, given => given === 'Bearer s')
     closing.push(stop)
-    const watched = { name: 'v1', http: vi.fn(() => `http://127.0.0.1:${port}`) }
+    const watched = { name: 'v1', http: vi.fn(() => new ValidatorAddress(`127.0.0.1:${port}`)) }
     const server = await openConsole({ validators: [watched], genesisFile: undefined, dir: undefined })
     closing.push(server.close)
     const browser = await Browser.open()
     closing.push(() => browser.close())
     await browser.goto(server.url)
-    await browser.until(`${shows('need the secret of v1')} && ${shows('MUPIB_METRICS_TOKEN')} && ${shows('v1 leads')}`)
+    await browser.until(`${shows('need the secret of v1')} && ${shows('metrics.token')} && ${shows('v1 leads')}`)
     const ask = (path: string) =>
       browser.read(
         `fetch('/api${path}', { headers: { authorization: 'Bearer ${server.url.split('#')[1]}' } }).then(reply => reply.json())`,
@@ -160,7 +161,7 @@ test.skipIf(!chromium)(
     // Each new attempt to follow its events is refused, and must leave its state alone.
     for (const until = watched.http.mock.calls.length + 3; watched.http.mock.calls.length < until;)
       expect(await ask('/now')).toMatchObject({ validators: [{ state: expect.not.stringContaining('dead') }] })
-    vi.stubEnv('MUPIB_METRICS_TOKEN', 's')
+    watched.http.mockReturnValue(new ValidatorAddress(`127.0.0.1:${port}`, 's'))
     await browser.until(`!${shows('secret')}`)
     expect(await ask(`/validators/v1/heights/${'0'.repeat(64)}`)).toEqual({ height: 7 })
   },

@@ -6,6 +6,7 @@
 import { setMaxListeners } from 'node:events'
 import { setTimeout as pause } from 'node:timers/promises'
 import { readPage } from '../../node/platform/http/client.ts'
+import type { ValidatorAddress } from '../../node/platform/http/validator-address.ts'
 import type { NodeEvent } from '../../node/validator/monitoring/http.ts'
 import { faultsTolerated } from '../../proto/chain.ts'
 import type { MupibError } from '../../proto/errors.ts'
@@ -17,7 +18,7 @@ import { type Happening, type NewBlock, type Second, type ShownValidator, spanMs
 /** A validator with its current address. */
 export interface WatchedValidator {
   readonly name: string
-  http(): string | undefined
+  http(): ValidatorAddress | undefined
 }
 
 /** Most of the console's processor time goes into these questions. */
@@ -138,7 +139,7 @@ export class Watch {
     return this.#validators
   }
 
-  httpOf(name: string): string | undefined {
+  httpOf(name: string): ValidatorAddress | undefined {
     return this.#validators.find(validator => validator.name === name)?.http()
   }
 

@@ -1,12 +1,13 @@
 // `node blocks`: prints the feed, one line for each final block.
 import { genesisFileOf } from '../../node/platform/runtime/files.ts'
 import { interruptible } from '../../node/platform/runtime/interrupt.ts'
-import { readGenesis, readTextFile } from '../../node/platform/runtime/network-files.ts'
+import { readGenesis } from '../../node/platform/runtime/network-files.ts'
 import type { MupibError } from '../../proto/errors.ts'
 import type { FollowedBlock } from '../../proto/feed-types.ts'
 import { type Output, tally } from '../terminal/output.ts'
-import { finalBlocks, type Source, sourceAt } from './follow.ts'
-import { addressesOf } from './status.ts'
+import { parseAddresses } from './address-options.ts'
+import { finalBlocks, namedByAddress } from './follow.ts'
+import { addressesOf, validatorsIn } from './status.ts'
 
 export interface BlocksOptions {
   readonly from?: number
@@ -14,26 +15,6 @@ export interface BlocksOptions {
   /** Each is ADDRESS or ADDRESS=FILE. */
   readonly http?: readonly string[]
   readonly genesis?: string
-}
-
-/** `MUPIB_METRICS_TOKEN` does not say whose secret it is, so it serves only if there is one address. */
-function sourceOf(given: string, _: number, all: readonly string[]): Source {
-  const [address, file] = given.split(/=(.*)/s)
-  const fallback = all.length === 1 ? process.env.MUPIB_METRICS_TOKEN : undefined
-  return sourceAt(address!, file === undefined ? fallback : readTextFile(file, 'the secret'))
-}
-
-/** Returns a function that lists the running validators of a folder, or the last ones while none runs. Throws `unreachable`. */
-function runningIn(dir: string): () => Source[] {
-  let urls = addressesOf({ dir })
-  return () => {
-    try {
-      urls = addressesOf({ dir })
-    } catch (error) {
-      if ((error as MupibError).code !== 'unreachable') throw error
-    }
-    return urls.map(url => ({ url }))
-  }
 }
 
 function blockLine({ height, time, digest, records }: FollowedBlock): string {
@@ -45,19 +26,21 @@ function blockLine({ height, time, digest, records }: FollowedBlock): string {
 }
 
 export async function printBlocks(output: Output, { http, genesis: file, ...options }: BlocksOptions): Promise<void> {
-  const given = http?.map(sourceOf)
-  const sources = given ? () => given : runningIn(output.dir)
+  const given = http && parseAddresses(http).map(namedByAddress)
+  // This throws if no validator of the folder runs. One that is stopped beside others may come back, so it stays listed.
+  if (!given) addressesOf(output)
+  const validators = () => given ?? validatorsIn(output.dir)
   const genesis = readGenesis(file ?? genesisFileOf(output.dir))
   const onProblem = ({ message }: MupibError): void => output.progress(message)
   const { from = 1 } = options
   let isEndTold = false
-  const onEnd = (url: string, height: number): void => {
+  const onEnd = (name: string, height: number): void => {
     if (isEndTold || height >= from) return
     isEndTold = true
-    output.progress(`${url} has no block ${from} yet: its chain ends at block ${height}`)
+    output.progress(`${name} has no block ${from} yet: its chain ends at block ${height}`)
   }
   await interruptible(async signal => {
-    for await (const block of finalBlocks(genesis, sources, { ...options, signal, onProblem, onEnd }))
+    for await (const block of finalBlocks(genesis, validators, { ...options, signal, onProblem, onEnd }))
       output.item(block, blockLine)
   })
 }

@@ -111,8 +111,7 @@ it('status takes a peer that is none for one that is not connected, and cuts lon
   expect((await run('node', 'status', '--http', 'there', '--no-json')).output).toMatch(/ x{1024}….*1 of 2/)
 })
 
-it('status refuses an address or a run file that is none', () => {
-  expect(() => addressesOf({ dir, http: 'a b' })).toThrow(expect.objectContaining({ code: 'usage' }))
+it('status refuses a run file that is none', () => {
   const http = 'http://127.0.0.1:1'
   for (const run of [null, { pid: 1 }, { pid: '1', http }, { pid: 0, http }, { pid: -1, http }]) {
     writeFileSync(join(network.folder, 'run.json'), JSON.stringify(run))

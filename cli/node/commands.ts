@@ -1,9 +1,11 @@
 // The commands `node …`: one validator.
+import type { ValidatorAddress } from '../../node/platform/http/validator-address.ts'
 import { exitCodes } from '../../node/platform/runtime/errors.ts'
 import { counted } from '../../proto/formatting.ts'
 import { addReadyCommand } from '../charter/commands.ts'
 import { type Output, pairs } from '../terminal/output.ts'
 import { type Command, wholeNumber } from '../terminal/program.ts'
+import { oneAddress, validatorsOption } from './address-options.ts'
 import type { BlocksOptions } from './blocks.ts'
 import { addSnapshotCommands } from './snapshot-commands.ts'
 import { addSpreadCommand } from './spread-command.ts'
@@ -11,7 +13,7 @@ import { statusText } from './status-text.ts'
 
 interface StatusOptions {
   readonly config?: string
-  readonly http?: string
+  readonly http?: ValidatorAddress
 }
 
 async function status(output: Output, options: StatusOptions): Promise<void> {
@@ -54,7 +56,7 @@ function addRunning(node: Command): void {
     .command('status')
     .description('what a validator says of itself, or all those whose folders lie in --dir')
     .option('--config <file>', "the validator's config.json")
-    .option('--http <address>', 'where the validator answers')
+    .option('--http <address>', 'where the validator answers', oneAddress)
     .examples(
       'mupib node status',
       'mupib node status --config .mupib/validators/v1/config.json --json',
@@ -71,11 +73,7 @@ function addBlocks(node: Command): void {
     )
     .option('--from <height>', 'begin at this block (default: 1)', wholeNumber(0))
     .option('-f, --follow', 'wait for new blocks, until Ctrl-C')
-    .option(
-      '--http <address[=file]>',
-      'where a validator answers, and the file with its secret; may be repeated (default: those of --dir)',
-      (address: string, before: string[] = []) => [...before, address],
-    )
+    .option(...validatorsOption('--http'))
     .option('--genesis <file>', 'genesis file to check by (default: that of --dir)')
     .examples(
       'mupib node blocks --from 100 --follow',

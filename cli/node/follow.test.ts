@@ -1,5 +1,5 @@
 // The feed and the resumed events, from real stores behind a validator's real routes, some of which lie, lag or die.
-import { cpSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdirSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import { Validator } from '@seriousme/openapi-schema-validator'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
@@ -20,6 +20,7 @@ import { keyOf, testGenesis } from '../../proto/testing/fixtures.ts'
 import { decodeTransactionVerdict, encodeTransactionVerdict } from '../../proto/verdict.ts'
 import { folderWith } from '../testing/folder.ts'
 import { run, silentService } from '../testing/in-process.ts'
+import { printBlocks } from './blocks.ts'
 import { followBlocks } from './library.ts'
 
 /** Serves a store. `changes` replaces parts of the reader, and `secret` closes the ledger's pages. */
@@ -246,8 +247,36 @@ test('a wrong option, genesis file or height is named', () =>
     expect(errors.mock.calls).toEqual([[`${url} has no block 99 yet: its chain ends at block 5\n`]])
   }))
 
-test('a pruned height is an error, unless an archive is there', async () => {
-  const { genesis, at, node, read, signers } = await createLedger(ruleVersions.pruning)
+test.for([
+  ['refuses the secret', 'permission', 2],
+  ['refuses the secret', 'permission', 3],
+  ['answers {}', 'bad_proof', 2],
+  ['answers {}', 'bad_proof', 3],
+])('one validator that %s (%s) ends no reader of %i', ([, code, count]) =>
+  withFive(async ({ sources, file, ledger, read }) => {
+    const bad = await serve(sources, () => ({ feed: async () => ({}) }), code === 'permission' ? 'secret' : undefined)
+    const [validators, heights] = [[bad.url], []]
+    // A block that is decided after the follower has found no next one shows that it has waited.
+    let polls = 0
+    const counting = honest => ({
+      async feed(...asked) {
+        if (asked[0] === 6 && ++polls === 2 * count) await ledger.decide([])
+        return honest.feed(...asked)
+      },
+    })
+    while (validators.length < count) validators.push((await serve(sources, counting)).url)
+    expect(heightsOf(await read(validators))).toEqual([1, 2, 3, 4, 5])
+    const onProblem = vi.fn()
+    for await (const { height } of followBlocks({ genesis: file, validators, follow: true, onProblem }))
+      if (heights.push(height) === 6) break
+    expect(heights).toEqual([1, 2, 3, 4, 5, 6])
+    expect(onProblem.mock.calls).toMatchObject([[{ code }]])
+    await expect(read([bad.url, bad.url], { follow: true })).rejects.toMatchObject({ code })
+  }),
+)
+
+test('a pruned height is an error, unless an archive is there or may come back', async () => {
+  const { genesis, at, node, file, read, signers } = await createLedger(ruleVersions.pruning)
   await node.open(ledger => decideHistory(ledger, signers))
   const pruned = createNode(at('pruned'), genesis)
   cpSync(node.store, pruned.store, { recursive: true })
@@ -263,10 +292,26 @@ test('a pruned height is an error, unless an archive is there', async () => {
   const whole = await read(urls)
   expect(tokensOf(whole)).toHaveLength(225)
   expect(await read([urls[0]], { from: 3 })).toEqual(whole.slice(2))
+  const lagging = await serve({}, () => ({ feed: async () => ({ height: 0, charters: [], blocks: [] }) }))
+  await expect(read([lagging.url, urls[0]])).rejects.toMatchObject(error)
+
+  // In a network's folder, an archive that restarts has no address meanwhile.
+  const runAt = (name, http) =>
+    writeFileSync(at(`validators/${name}/run.json`), JSON.stringify({ pid: process.pid, http }))
+  for (const name of ['v1', 'v2']) mkdirSync(at(`validators/${name}`), { recursive: true })
+  runAt('v1', urls[0])
+  const output = {
+    dir: at('.'),
+    progress: line => line === 'v2 does not run' && runAt('v2', urls[1]),
+    item: block => {
+      throw block
+    },
+  }
+  await expect(printBlocks(output, { genesis: file, follow: true })).rejects.toEqual(whole[0])
 })
 
-test('the command sends each secret to its validator alone', () =>
-  withFive(async ({ sources, file, at }) => {
+test('the command and the library send each secret to its validator alone', () =>
+  withFive(async ({ sources, file, at, read }) => {
     const [a, b] = [await serve(sources, undefined, 'secret of a'), await serve(sources, undefined, 'secret of b')]
     const blocks = (...addresses) =>
       run('node', 'blocks', '--quiet', '--genesis', file, ...addresses.flatMap(address => ['--http', address]))
@@ -277,6 +322,8 @@ test('the command sends each secret to its validator alone', () =>
     onTestFinished(() => void vi.unstubAllEnvs())
     expect((await blocks(a.url)).output).toBe(output)
     expect((await blocks(a.url, b.url)).errors).toContain('"code":"permission"')
+    expect(await read([b.url, { url: a.url, secret: 'secret of a' }])).toHaveLength(5)
+    await expect(read([{ url: `${a.url}/v1`, secret: 'secret of a' }])).rejects.toThrow('/v1/feed?')
     expect([...b.headers]).toEqual(['Bearer secret of b', undefined])
   }))
 

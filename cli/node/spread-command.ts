@@ -1,10 +1,12 @@
 // `node spread`: how a record reached each validator. It takes records by the names that other commands print.
+import type { ValidatorAddress } from '../../node/platform/http/validator-address.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { printableLine, short } from '../../proto/formatting.ts'
 import { parseSerial } from '../../proto/serial.ts'
 import { withAuditor } from '../auditor/lazy.ts'
 import { type Output, table } from '../terminal/output.ts'
 import { type Command, wholeNumber } from '../terminal/program.ts'
+import { validatorsOption } from './address-options.ts'
 import type { SpreadRow } from './spread.ts'
 
 /** A record as people call it, and as validators look it up. */
@@ -28,7 +30,12 @@ async function tokenBlockOf(output: Output, user: string, wanted: number | undef
 }
 
 /** Returns the records that the arguments stand for. A serial stands for its publication, and the record that consumed it. */
-async function recordsNamed(output: Output, nodes: string[], text: string, block?: number): Promise<Named[]> {
+async function recordsNamed(
+  output: Output,
+  nodes: readonly ValidatorAddress[],
+  text: string,
+  block?: number,
+): Promise<Named[]> {
   if (block !== undefined) return [await tokenBlockOf(output, text, block)]
   if (/^[0-9a-f]{64}$/.test(text)) return [[`record ${text}`, text]]
   if (/^\d{1,11}$/.test(text)) {
@@ -64,7 +71,7 @@ async function spread(output: Output, text: string, block: number | undefined, h
   const { addressesOf } = await import('./status.ts')
   const { validatorsOf } = await import('../console/commands.ts')
   const asked = await validatorsOf(output.dir, http)
-  const nodes = http.length > 0 ? asked.map(each => each.http()!) : [...addressesOf(output)]
+  const nodes = http.length > 0 ? asked.map(each => each.http()!) : addressesOf(output)
   const named = await recordsNamed(output, nodes, text, block)
   const all = await Promise.all(
     named.map(async ([title, name]) => ({ title, validators: await spreadOf(asked, name) })),
@@ -85,8 +92,7 @@ A record may be named by:
   bank-12     a publication; 12 alone is that of the bank in --dir
   alice 3     a user and a token block, as "auditor blocks" lists them; alice alone is her last one
   5d1e…       a record's digest, 64 hex characters
-Each row is the word of one validator, by its own clock. It remembers its last 20,000 records until it restarts.
-With --http, give the validators' secret in MUPIB_METRICS_TOKEN.`
+Each row is the word of one validator, by its own clock. It remembers its last 20,000 records until it restarts.`
 
 /** Adds `spread` to `node`. */
 export function addSpreadCommand(node: Command): void {
@@ -97,16 +103,12 @@ export function addSpreadCommand(node: Command): void {
     )
     .argument('<record>', 'a serial, a publication, a user or a digest')
     .argument('[block]', "the number of the user's token block", wholeNumber(1, Number.MAX_SAFE_INTEGER))
-    .option(
-      '--http <address>',
-      'where a validator answers; may be repeated (default: those of --dir)',
-      (address: string, before: string[] = []) => [...before, address],
-    )
+    .option(...validatorsOption('--http'))
     .addHelpText('after', names)
     .examples(
       'mupib node spread bank-12-7',
       'mupib node spread alice 3',
-      'mupib node spread bank-12 --http http://127.0.0.1:4080 --http http://127.0.0.1:4081',
+      'mupib node spread bank-12 --http https://a.example.org=a.token --http https://b.example.org=b.token',
     )
     .does((output, record: string, block: number | undefined, { http = [] }: { http?: string[] }) =>
       spread(output, record, block, http),

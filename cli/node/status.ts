@@ -3,9 +3,10 @@ import { readdirSync } from 'node:fs'
 import { basename, join, resolve } from 'node:path'
 import { firstAnswer } from '../../node/party/ledger-client/first-answer.ts'
 import { type CallLimits, readPage, replyBytes, silentMs } from '../../node/platform/http/client.ts'
+import { ValidatorAddress } from '../../node/platform/http/validator-address.ts'
 import { toMupibError } from '../../node/platform/runtime/errors.ts'
 import { readConfig, statOf } from '../../node/platform/runtime/files.ts'
-import { type RunInfo, readRunFile } from '../../node/platform/runtime/run-file.ts'
+import { readRunFile } from '../../node/platform/runtime/run-file.ts'
 import { readValidatorConfig } from '../../node/validator/config.ts'
 import { faultsTolerated } from '../../proto/chain.ts'
 import { MupibError, transientCodes } from '../../proto/errors.ts'
@@ -37,36 +38,33 @@ function validatorFolders(dir: string): ValidatorFolder[] {
   })
 }
 
+/** Returns undefined unless the validator runs. The address in its run file needs no secret. */
+function addressIn(runFile: string): ValidatorAddress | undefined {
+  const run = readRunFile(runFile)
+  return run && new ValidatorAddress(run.http)
+}
+
 /** Returns the validators that have a folder in a directory. Throws `bad_config`. */
 export const validatorsIn = (dir: string): WatchedValidator[] =>
-  validatorFolders(dir).map(({ name, runFile }) => ({ name, http: () => readRunFile(runFile)?.http }))
+  validatorFolders(dir).map(({ name, runFile }) => ({ name, http: () => addressIn(runFile) }))
 
 /** Where to ask: an address, a validator's config, or a directory. */
 export interface Asked {
   readonly dir: string
-  readonly http?: string
+  readonly http?: ValidatorAddress
   readonly config?: string
   /** Addresses that stand in for the validators of the directory. Unlike with `http`, none is believed alone. */
-  readonly nodes?: readonly string[]
-}
-
-/** Parses an address from the command line as the base of URLs. Throws `usage`. */
-export function baseOf(address: string): string {
-  try {
-    return new URL(/^https?:\/\//.test(address) ? address : `http://${address}`).origin
-  } catch {
-    throw new MupibError('usage', `"${address}" is no address`, { hint: 'for example http://127.0.0.1:4080' })
-  }
+  readonly nodes?: readonly ValidatorAddress[]
 }
 
 /** Returns the addresses of running validators. Throws `unreachable` if there are none. */
-export function addressesOf({ dir, http, config, nodes }: Asked): readonly string[] {
+export function addressesOf({ dir, http, config, nodes }: Asked): readonly ValidatorAddress[] {
   if (nodes) return nodes
-  if (http !== undefined) return [baseOf(http)]
+  if (http !== undefined) return [http]
   const files =
     config === undefined ? validatorFolders(dir).map(({ runFile }) => runFile) : [readValidatorConfig(config).runFile]
-  const running: RunInfo[] = files.map(readRunFile).filter(run => run !== undefined)
-  if (running.length > 0) return running.map(run => run.http)
+  const running = files.flatMap(file => addressIn(file) ?? [])
+  if (running.length > 0) return running
   if (config === undefined && statOf(join(dir, 'validators')))
     throw new MupibError('unreachable', `no validator of ${dir} runs`, { hint: 'mupib testnet up starts a network' })
   throw new MupibError('unreachable', 'this validator does not run', {
@@ -77,7 +75,7 @@ export function addressesOf({ dir, http, config, nodes }: Asked): readonly strin
 export type ValidatorStatus = Record<string, unknown>
 
 /** Returns what a process says of itself. Throws like `readPage`. */
-export const readStatus = (http: string, limits: CallLimits): Promise<ValidatorStatus> =>
+export const readStatus = (http: ValidatorAddress | string, limits: CallLimits): Promise<ValidatorStatus> =>
   readPage(http, '/status', { ...limits, replyBytesMax: replyBytes.short })
 
 /** Returns the status of all validators in a directory, including dead ones. */
@@ -106,11 +104,14 @@ export const archiveHint = 'ask an archive, which is a validator or standby that
  * left, it throws the last refusal, or else `unreachable`. `pruned` counts as no refusal, since any of the others may be an
  * archive, and is thrown once none is left.
  */
-export async function askValidator<T>(asked: Asked, ask: (http: string, limits: CallLimits) => Promise<T>): Promise<T> {
+export async function askValidator<T>(
+  asked: Asked,
+  ask: (http: ValidatorAddress, limits: CallLimits) => Promise<T>,
+): Promise<T> {
   const addresses = addressesOf(asked)
   const faults = faultsTolerated(addresses.length)
-  const refusals = new Map<string, unknown>()
-  const replied = new Set<string>()
+  const refusals = new Map<ValidatorAddress, unknown>()
+  const replied = new Set<ValidatorAddress>()
   const ending = new AbortController()
   let pruned: unknown
   const asks = addresses.map(http => async (signal: AbortSignal) => {

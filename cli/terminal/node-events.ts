@@ -1,13 +1,17 @@
 // Listens to a validator's /events (server-sent events, WHATWG HTML section 9.2) instead of polling.
-import { request as httpRequest, type IncomingMessage } from 'node:http'
-import { request as httpsRequest } from 'node:https'
+import { Agent as HttpAgent, request as httpRequest, type IncomingMessage } from 'node:http'
+import { Agent as HttpsAgent, request as httpsRequest } from 'node:https'
 import { createParser } from 'eventsource-parser'
-import { secretFor } from '../../node/platform/http/client.ts'
+import { proxyAgentFor } from '../../node/platform/http/env-proxy.ts'
+import { ValidatorAddress } from '../../node/platform/http/validator-address.ts'
 import type { NodeEvent } from '../../node/validator/monitoring/http.ts'
 import { MupibError } from '../../proto/errors.ts'
 
 /** Most characters of one event. A validator of ours never sends more. */
 const eventCharsMax = 1024 * 1024
+
+/** Node's global agents would send a request for this machine to a proxy too, and its secret with it. */
+const agents = { http: new HttpAgent({ keepAlive: true }), https: new HttpsAgent({ keepAlive: true }) }
 
 const ignore = (): void => {}
 
@@ -15,9 +19,10 @@ const ignore = (): void => {}
  * Yields a node's events until the signal aborts or the node stops. The first has the type `status`. Throws
  * `unreachable` if nothing answers, and `permission` if the node's secret is missing or wrong.
  */
-export async function* nodeEvents(http: string, signal: AbortSignal): AsyncGenerator<NodeEvent> {
-  const url = new URL('/events', http)
-  const request = (url.protocol === 'https:' ? httpsRequest : httpRequest)(url, { signal, headers: secretFor(url) })
+export async function* nodeEvents(http: ValidatorAddress | string, signal: AbortSignal): AsyncGenerator<NodeEvent> {
+  const { url, headers } = (typeof http === 'string' ? new ValidatorAddress(http) : http).requestFor('/events')
+  const agent = proxyAgentFor(url) ?? (url.protocol === 'https:' ? agents.https : agents.http)
+  const request = (url.protocol === 'https:' ? httpsRequest : httpRequest)(url, { signal, headers, agent })
   // Node leaves nobody to hear of an abort that comes just as the response ends. A refused request's socket is used again.
   request.once('socket', socket => socket.off('error', ignore).on('error', ignore))
   let response: IncomingMessage

@@ -1,7 +1,9 @@
 // `token show` and `token proof`: one token's whole history, and the proof of its use.
 
+import type { ValidatorAddress } from '../../node/platform/http/validator-address.ts'
 import { toJson } from '../../proto/formatting.ts'
 import { type Currency, formatAmount } from '../../proto/money.ts'
+import { validatorOption } from '../node/address-options.ts'
 import { table } from '../terminal/output.ts'
 import type { Command } from '../terminal/program.ts'
 import type { ProofOptions } from './proof.ts'
@@ -49,8 +51,6 @@ function historyText(token: TokenHistory, currency: Currency | undefined): strin
   return `${token.serial} is ${token.state}${token.height === undefined ? '' : ` as of block ${token.height}`}\n\n${steps}`
 }
 
-const http = ['--http <address>', 'where a validator answers (default: those of --dir)'] as const
-
 /** Adds `token`. */
 export function addTokenCommands(program: Command): void {
   const token = program.command('token').description('what became of a token')
@@ -58,9 +58,9 @@ export function addTokenCommands(program: Command): void {
   token
     .command('show <serial>')
     .description("a token's publication, payment, block, verdict and redemption")
-    .option(...http)
+    .option(...validatorOption)
     .examples('mupib token show bank-12-7', 'mupib token show bank-12-7 --http http://127.0.0.1:4080 --json')
-    .does(async (output, serial: string, options: { http?: string }) => {
+    .does(async (output, serial: string, options: { http?: ValidatorAddress }) => {
       const { showToken } = await import('./show.ts')
       const { currencyIn } = await import('../../node/party/currency-note.ts')
       const history = await showToken({ dir: output.dir, ...options }, serial, output.progress)
@@ -74,7 +74,7 @@ export function addTokenCommands(program: Command): void {
     .description('the proof of a token\'s use from any validator, as a file that "mupib verify" checks')
     .option('--record <digest>', 'a token block or a return that holds it (default: the one that consumed it)')
     .option('--payment <digest>', 'its use in this payment, if the record holds it in several')
-    .option(...http)
+    .option(...validatorOption)
     .option('--genesis <file>', 'genesis file to check by (default: that of --dir)')
     .examples(
       'mupib token proof bank-12-7 > proof.json',

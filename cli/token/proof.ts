@@ -1,6 +1,7 @@
 // Gets the proof of a token's use from any validator. Evidence against an auditor needs one, and that auditor will not help.
 
 import { type CallLimits, readPage } from '../../node/platform/http/client.ts'
+import type { ValidatorAddress } from '../../node/platform/http/validator-address.ts'
 import { genesisFileOf } from '../../node/platform/runtime/files.ts'
 import { readGenesis } from '../../node/platform/runtime/network-files.ts'
 import { Epochs } from '../../proto/charter/epochs.ts'
@@ -30,24 +31,24 @@ export interface ProofOptions {
   readonly record?: string
   /** Digest of the payment, for a record that holds the token in several. */
   readonly payment?: string
-  readonly http?: string
+  readonly http?: ValidatorAddress
   /** By default the directory's. */
   readonly genesis?: string
 }
 
-export const noUseError = (http: string, serial: string): MupibError =>
+export const noUseError = (http: ValidatorAddress, serial: string): MupibError =>
   new MupibError('not_found', `the validator at ${http} knows no use of ${serial}`, {
     hint: 'its auditor may still have it in a queue: mupib auditor flush',
   })
 
 /** Gets the proof from one validator, and verifies it. Throws `not_found`, `bad_proof`, and like `publishedAt`. */
 export async function proofAt(
-  http: string,
+  http: ValidatorAddress,
   serial: string,
   genesis: Genesis,
   { record, payment }: ProofOptions,
   limits: CallLimits,
-): Promise<{ proof: unknown; proved: Proved; bank: string; http: string }> {
+): Promise<{ proof: unknown; proved: Proved; bank: string; http: ValidatorAddress }> {
   const isNamed = hasSerial(new Members(genesis), parseSerial(serial))
   const digest = record ?? (await publishedAt(http, serial, limits)).consumed?.record
   if (!digest) throw noUseError(http, serial)

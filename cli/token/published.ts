@@ -1,5 +1,6 @@
 // Reads what one validator says of a token.
 import { type CallLimits, readPage, replyBytes } from '../../node/platform/http/client.ts'
+import type { ValidatorAddress } from '../../node/platform/http/validator-address.ts'
 import { FieldReader } from '../../proto/field-reader.ts'
 import { parseSerial } from '../../proto/serial.ts'
 
@@ -29,7 +30,7 @@ export interface Published {
 }
 
 /** Returns what one validator says of a token, and nothing that it adds. Throws `malformed`, and like `readPage`. */
-export async function publishedAt(http: string, serial: string, limits: CallLimits): Promise<Published> {
+export async function publishedAt(http: ValidatorAddress, serial: string, limits: CallLimits): Promise<Published> {
   const path = `/tokens/${encodeURIComponent(serial)}`
   const page = await readPage(http, path, { ...limits, replyBytesMax: replyBytes.short })
   const fields = new FieldReader(page, `the answer of ${http}`, 'malformed')

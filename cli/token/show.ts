@@ -8,6 +8,7 @@ import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { identityOf, runningService } from '../../node/party/party-home.ts'
 import { type CallLimits, ownService, readPage, silentMs } from '../../node/platform/http/client.ts'
+import type { ValidatorAddress } from '../../node/platform/http/validator-address.ts'
 import { genesisFileOf, statOf } from '../../node/platform/runtime/files.ts'
 import { readGenesis } from '../../node/platform/runtime/network-files.ts'
 import { faultsTolerated } from '../../proto/chain.ts'
@@ -57,7 +58,7 @@ async function agreedHistory(asked: AskedWithGenesis, serial: string): Promise<T
   // A console that has only addresses has no genesis, and so can verify nothing.
   const file = asked.genesis ?? (asked.nodes ? undefined : genesisFileOf(asked.dir))
   const genesis = validators > 1 && file !== undefined && readGenesis(file)
-  const unused = new Map<string, Published>()
+  const unused = new Map<ValidatorAddress, Published>()
   return askValidator(asked, async (http, limits) => {
     const history = await historyAt(http, serial, limits)
     if (!history.consumed) {
@@ -80,7 +81,7 @@ async function agreedHistory(asked: AskedWithGenesis, serial: string): Promise<T
   })
 }
 
-async function historyAt(http: string, serial: string, limits: CallLimits): Promise<TokenHistory> {
+async function historyAt(http: ValidatorAddress, serial: string, limits: CallLimits): Promise<TokenHistory> {
   const { publication, index } = parseSerial(serial)
   const token = await publishedAt(http, serial, limits)
   if (!token.consumed) return token

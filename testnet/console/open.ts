@@ -4,7 +4,6 @@ import type { Now } from '../../cli/console/api.ts'
 import { openConsole } from '../../cli/console/console.ts'
 import type { ConsoleServer } from '../../cli/console/server.ts'
 import { validatorsIn } from '../../cli/node/status.ts'
-import { readRunFile } from '../../node/platform/runtime/run-file.ts'
 import type { NetworkFiles } from '../network/folders.ts'
 import { Controls } from './controls.ts'
 import { Experiments } from './experiments.ts'
@@ -14,7 +13,7 @@ const page = new URL('./page/main.tsx', import.meta.url)
 /** Opens the console on loopback. Its URL contains the secret that its API requires. */
 export function openNetworkConsole(network: NetworkFiles): Promise<ConsoleServer> {
   const { dir, genesisFile } = network
-  const validators = network.validators.map(({ name, runFile }) => ({ name, http: () => readRunFile(runFile)?.http }))
+  const rescan = () => validatorsIn(dir)
   const controls = new Controls(network)
   const experiments = new Experiments()
   const extension = {
@@ -27,5 +26,5 @@ export function openNetworkConsole(network: NetworkFiles): Promise<ConsoleServer
     amend: (now: Now) => controls.amend(now),
     close: () => experiments.close(),
   }
-  return openConsole({ validators, rescan: () => validatorsIn(dir), genesisFile, dir, extension })
+  return openConsole({ validators: rescan(), rescan, genesisFile, dir, extension })
 }

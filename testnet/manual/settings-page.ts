@@ -18,7 +18,11 @@ import { code, page, table } from './markdown.ts'
 
 export const environment: readonly (readonly string[])[] = [
   ['MUPIB_DEBUG', 'if set, errors come with their stack and causes', 'off'],
-  ['MUPIB_METRICS_TOKEN', 'the secret with which commands read the ledger at a validator on another host', 'none'],
+  [
+    'MUPIB_METRICS_TOKEN',
+    'the secret of a validator that is the only address of a command, unless that is given as `ADDRESS=FILE`',
+    'none',
+  ],
   ['MUPIB_POSTGRES', 'takes the place of the setting `postgres`', 'none'],
   ['PGSSLMODE', 'takes the place of `sslmode` where the URL of PostgreSQL has none', 'none'],
   ['NODE_EXTRA_CA_CERTS', 'PEM file of a private CA to trust', 'none'],

@@ -5,10 +5,11 @@ import { type ErrorCode, errorCodes, MupibError } from '../../../proto/errors.ts
 import { shortened, toJson } from '../../../proto/formatting.ts'
 import { parseBounded } from '../runtime/bounded-json.ts'
 import { notRunningHint, ownFaults, toMupibError } from '../runtime/errors.ts'
-import type { HttpReply } from './exchange.ts'
+import { exchange, type HttpReply, type HttpRequest } from './exchange.ts'
 import { exchangeWithOwner, standbyHeader, startingMark } from './failover.ts'
 import { CertificateChecks, type Identity } from './identity.ts'
 import { hasCode, isSigned, type PartyName, type Replier, signRequest, verifyReply } from './signed-http.ts'
+import type { ValidatorAddress } from './validator-address.ts'
 
 /** How long a service may take to answer a request, in milliseconds. */
 const answerTimeoutMs = 120_000
@@ -113,24 +114,25 @@ const noBody = new Uint8Array(0)
 
 type Method = 'GET' | 'POST' | 'PUT' | 'DELETE'
 
-const send = (
+const requestOf = (
   url: URL,
   method: Method,
   headers: Record<string, string>,
   body: Uint8Array | undefined,
   { limitMs = answerTimeoutMs, replyBytesMax = replyBytes.usual, signal }: CallLimits = {},
   party?: string,
-): Promise<HttpReply> =>
-  exchangeWithOwner({
-    url,
-    party,
-    method,
-    headers: body === undefined ? headers : { ...headers, 'content-type': 'application/json' },
-    body: body ?? noBody,
-    limitMs,
-    replyBytesMax,
-    signal,
-  })
+): HttpRequest => ({
+  url,
+  party,
+  method,
+  headers: body === undefined ? headers : { ...headers, 'content-type': 'application/json' },
+  body: body ?? noBody,
+  limitMs,
+  replyBytesMax,
+  signal,
+})
+
+const send = (...request: Parameters<typeof requestOf>): Promise<HttpReply> => exchangeWithOwner(requestOf(...request))
 
 function readReply<T>({ status, body }: HttpReply, url: URL, { replyBytesMax = replyBytes.usual }: CallLimits): T {
   let parsed: unknown
@@ -192,26 +194,21 @@ export function call<T>(
 /** What a page may answer instead of its content. */
 const pageRefusals: readonly ErrorCode[] = ['not_found', 'undecided', 'pruned', 'rate_limited', 'usage', 'bad_input']
 
-/** Returns the header with the operator's secret, if a validator may demand it for this page. Other pages never get it. */
-export function secretFor({ pathname }: URL): Record<string, string> {
-  const token = /^\/(blocks|heights|tokens|records|evidence|events)\b/.test(pathname) && process.env.MUPIB_METRICS_TOKEN
-  return token ? { authorization: `Bearer ${token.trim()}` } : {}
-}
-
 /**
  * Reads an unsigned page of another party, as an object or a list of unchecked shape. Its errors say whose word they are,
  * and lose their advice. Throws one of `pageRefusals`, `unreachable`, `timeout`, `stopped`.
- * @param headers sent in place of those of `secretFor`
+ * @param base a validator's address, or the origin of a process that needs no secret
  */
 export function readPage<T extends object>(
-  base: string,
+  base: ValidatorAddress | string,
   path: string,
   limits: CallLimits = {},
-  headers?: Record<string, string>,
 ): Promise<T> {
-  const url = new URL(path, base)
+  const { url, headers } = typeof base === 'string' ? { url: new URL(path, base), headers: {} } : base.requestFor(path)
+  // A validator may share its gateway with a service, whose standby must not get the validator's secret.
+  const ask = typeof base === 'string' ? exchangeWithOwner : exchange
   return patiently(limits, async left => {
-    const reply = await send(url, 'GET', headers ?? secretFor(url), undefined, left)
+    const reply = await ask(requestOf(url, 'GET', headers, undefined, left))
     try {
       const page = readReply<T>(reply, url, left)
       if (typeof page === 'object') return page
