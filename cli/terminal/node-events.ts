@@ -11,7 +11,7 @@ import { MupibError } from '../../proto/errors.ts'
 const eventCharsMax = 1024 * 1024
 
 /** Node's global agents would send a request for this machine to a proxy too, and its secret with it. */
-const agents = { http: new HttpAgent({ keepAlive: true }), https: new HttpsAgent({ keepAlive: true }) }
+const agents = { http: new HttpAgent(), https: new HttpsAgent() }
 
 const ignore = (): void => {}
 

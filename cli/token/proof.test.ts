@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import * as http from '../../node/platform/http/client.ts'
+import { ValidatorAddress } from '../../node/platform/http/validator-address.ts'
 import { forged, Scene, tokenPage } from '../../node/testing/parties/evidence.ts'
 import { newestRules } from '../../proto/charter/charter.ts'
 import { zeroDigest } from '../../proto/crypto/hash.ts'
@@ -68,6 +69,6 @@ it('gets a user the evidence of a forged payment without the auditor, and believ
   onTestFinished(() => bankOf.mockRestore())
   asked.mockResolvedValue({ ...tokenPage(record), proof })
   const onGap = vi.fn()
-  await proveToken({ dir, http: 'v1' }, 'other-1-0', onGap)
+  await proveToken({ dir, http: new ValidatorAddress('v1') }, 'other-1-0', onGap)
   expect(onGap).toHaveBeenCalledWith(expect.stringContaining("only http://v1 says that it is other's"))
 })
