@@ -16,7 +16,17 @@ import type { StoredBlock } from '../replica/chain-store.ts'
 import type { Executor } from '../replica/executor.ts'
 import type { Roster } from '../roster.ts'
 
-type ValidatorState = 'following' | 'voting' | 'stalled' | 'suspended' | 'halted' | 'standby' | 'leaving' | 'retired'
+export const validatorStates = [
+  'following',
+  'voting',
+  'stalled',
+  'suspended',
+  'halted',
+  'standby',
+  'leaving',
+  'retired',
+] as const
+type ValidatorState = (typeof validatorStates)[number]
 
 interface Explained {
   readonly state: ValidatorState
@@ -81,6 +91,8 @@ export class Status {
   readonly #sources: StatusSources
   /** The last final block on disk. A validator reports only blocks that it can also serve. */
   #tip: StoredBlock
+  /** When the last block became final, and how many links this node had then. */
+  #lastProgress: { readonly at: number; readonly links: number } | undefined
   #equivocations = 0
 
   constructor(sources: StatusSources) {
@@ -91,6 +103,7 @@ export class Status {
   /** Final blocks up to this one are on disk. */
   progress(tip: StoredBlock): void {
     this.#tip = tip
+    this.#lastProgress = { at: this.#sources.now(), links: this.#sources.linked().length }
   }
 
   equivocation(): void {
@@ -124,6 +137,13 @@ export class Status {
   get #isCaughtUp(): boolean {
     const { idleMs, timeoutMs, driftMs } = this.#sources.genesis.timing
     return this.#sources.now() - this.#tip.block.header.time <= 2 * (idleMs + timeoutMs) + driftMs
+  }
+
+  /** A recent final block shows that a quorum works, even if this node does not hear all of it, unless a link has gone since. */
+  get #isAdvancing(): boolean {
+    const { now, linked, genesis } = this.#sources
+    if (!this.#lastProgress || linked().length < this.#lastProgress.links) return false
+    return now() - this.#lastProgress.at <= stalledAfterTimeouts * genesis.timing.timeoutMs
   }
 
   #state(): Explained {
@@ -162,7 +182,7 @@ export class Status {
       const silent = roster.epoch.validators.flatMap(({ name }, index) => (known.includes(index) ? [] : name))
       return { state: 'suspended', reason: suspensionReason(core, silent) }
     }
-    if (up < quorum)
+    if (up < quorum && !this.#isAdvancing)
       return {
         state: 'stalled',
         reason: `it hears ${up} of ${length} validators, itself included; ${quorum} are needed`,
