@@ -2,7 +2,7 @@
 // it has decoded from a certified header or leaf, and believes no other field.
 import { fail, provedTransactions, proving, verifyBlock } from './answer.ts'
 import { fromHex, toHex } from './bytes.ts'
-import { bodyDigest, decodeHeader } from './chain.ts'
+import { bodyDigest, decodeHeader, type Header, headerDigest } from './chain.ts'
 import type { Epochs } from './charter/epochs.ts'
 import type { Digest } from './crypto/hash.ts'
 import type { FollowedBlock, FollowedRecord } from './feed-types.ts'
@@ -37,36 +37,49 @@ export const showVerdict = ({
   ...(channel && { channel: { ...channel, paid: String(channel.paid), returned: String(channel.returned) } }),
 })
 
-/** Checks the leaves below a certified record. Returns the record, and after a batch its token blocks. */
-function provedRecords(verdict: RecordVerdict, block: FeedBlock, members: Members, batch?: Digest): FollowedRecord[] {
-  const leaves = block.leavesBelow[verdict.record]!.map(fromHex)
-  const payments = provedTransactions(leaves, verdict).map(({ payload, pending, tokens }) => ({
-    payload,
-    pending,
-    tokens: tokens.map(token => ({
-      serial: serialText(members, token.bank, token.publication, token.index),
-      ...token,
-    })),
-  }))
-  const { transactions: _, transactionsRoot: __, allValid: ___, ...shown } = showVerdict(verdict)
-  const batched = verdict.kind === 'tokenBatch' ? leaves.map(decodeRecordVerdict) : []
-  return [
-    { ...shown, member: members.ofCertificate(verdict.signer)?.name, batch, payments },
-    ...batched.flatMap(one => provedRecords(one, block, members, verdict.record)),
-  ]
+/**
+ * Returns a final block with its verdicts, as `node blocks`, `followBlocks` and a validator's `/verdicts` show it. Throws
+ * `bad_proof` if the leaves below a record are not those that its verdict names.
+ */
+export function followedBlock(
+  header: Header,
+  records: readonly RecordVerdict[],
+  leavesBelow: (record: Digest) => readonly Uint8Array[],
+  members: Members,
+): FollowedBlock {
+  /** Returns the record, and after a batch its token blocks. */
+  const showRecord = (verdict: RecordVerdict, batch?: Digest): FollowedRecord[] => {
+    const leaves = leavesBelow(verdict.record)
+    const payments = provedTransactions(leaves, verdict).map(({ payload, pending, tokens }) => ({
+      payload,
+      pending,
+      tokens: tokens.map(token => ({
+        serial: serialText(members, token.bank, token.publication, token.index),
+        ...token,
+      })),
+    }))
+    const { transactions: _, transactionsRoot: __, allValid: ___, ...shown } = showVerdict(verdict)
+    const batched = verdict.kind === 'tokenBatch' ? leaves.map(decodeRecordVerdict) : []
+    return [
+      { ...shown, member: members.ofCertificate(verdict.signer)?.name, batch, payments },
+      ...batched.flatMap(one => showRecord(one, verdict.record)),
+    ]
+  }
+  const { height, parent, time, view } = header
+  const shown = records.flatMap(verdict => showRecord(verdict))
+  return { height, digest: headerDigest(header), parent, time: isoTime(time), epoch: epochOfView(view), records: shown }
 }
 
 function provedFeedBlock(block: FeedBlock, epochs: Epochs, members: Members): FollowedBlock {
   const answer = blockFromJson(block)
-  const { height, time, block: digest, records } = verifyBlock(answer, epochs.network, epochs)
-  const { view, parent, body } = decodeHeader(answer.header)
-  const epoch = epochOfView(view)
-  if (bodyDigest(records.map(({ record }) => record)) !== body) fail('the records are not those of the header')
+  const { height, block: digest, records } = verifyBlock(answer, epochs.network, epochs)
+  const header = decodeHeader(answer.header)
+  if (bodyDigest(records.map(({ record }) => record)) !== header.body) fail('the records are not those of the header')
   // A validator that kept the charter back could go on with the closing blocks, which are certified but discarded.
-  if (records.some(({ kind, refusal }) => kind === 'charter' && !refusal) && epochs.sealOf(epoch)?.digest !== digest)
+  const hasCharter = records.some(({ kind, refusal }) => kind === 'charter' && !refusal)
+  if (hasCharter && epochs.sealOf(epochOfView(header.view))?.digest !== digest)
     fail(`the charter of block ${height} is missing`)
-  const shown = records.flatMap(verdict => provedRecords(verdict, block, members))
-  return { height, digest, parent, time: isoTime(time), epoch, records: shown }
+  return followedBlock(header, records, record => block.leavesBelow[record]!.map(fromHex), members)
 }
 
 /**

@@ -6,7 +6,7 @@ import { printableJson } from '../../../proto/json.ts'
 import { isoTime } from '../../../proto/time.ts'
 import { logOutput } from '../../platform/runtime/log-output.ts'
 import type { LogLevel } from '../config.ts'
-import type { Commit } from '../replica/executor.ts'
+import type { CountedBlock } from '../replica/executor.ts'
 import type { Roster } from '../roster.ts'
 import type { NodeEvent } from './http.ts'
 
@@ -76,13 +76,8 @@ export function handoverEvent({ epoch, standing }: Roster, tookMs: number): LogE
     : logEvent('info', `epoch ${epoch.number} has a final block`, event)
 }
 
-/** Describes a commit, or one stored block. */
-export function finalBlockEvent({
-  tip,
-  records,
-  verdicts,
-}: Pick<Commit, 'tip' | 'verdicts'> & { readonly records: readonly unknown[] }): LogEvent {
-  const { block, stateRoot } = tip
+export function finalBlockEvent({ stored, verdicts }: CountedBlock): LogEvent {
+  const { block, stateRoot } = stored
   const { height, view, time } = block.header
   const event = {
     type: 'block',
@@ -91,11 +86,11 @@ export function finalBlockEvent({
     digest: block.digest,
     stateRoot,
     blockTime: isoTime(time),
-    records: records.length,
+    records: block.records.length,
     verdicts,
   }
   // Heartbeats of an idle network are not worth a line.
-  return logEvent(records.length > 0 ? 'info' : 'debug', 'final', event)
+  return logEvent(block.records.length > 0 ? 'info' : 'debug', 'final', event)
 }
 
 /** Describes an effect of the consensus core; undefined if it is not worth reporting. */

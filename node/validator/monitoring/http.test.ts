@@ -4,6 +4,7 @@ import { once } from 'node:events'
 import * as http from 'node:http'
 import * as net from 'node:net'
 import { afterEach, expect, it, onTestFinished, vi } from 'vitest'
+import { limits } from '../../../proto/limits.ts'
 import { readPage } from '../../platform/http/client.ts'
 import { stopAfter } from '../../testing/p2p.ts'
 import { until } from '../../testing/waiting.ts'
@@ -51,6 +52,32 @@ it('cuts a reader off that does not keep up, and survives what is told in the sa
   for (let count = 0; count < 400; count++) emit({ type: 'block', words })
   await until(() => listeners.size === 0)
   emit({ type: 'block' })
+})
+
+it('keeps a reader to which a catch-up sends a whole run of blocks at once', async () => {
+  const { socket } = await listen()
+  const words = 'x'.repeat(400)
+  for (let height = 1; height <= limits.fetchBlocks; height++) emit({ type: 'block', height, words })
+  let text = ''
+  for await (const part of socket) {
+    text += part
+    if (text.includes(`"height":${limits.fetchBlocks}`)) break
+  }
+  expect(text.match(/^event: block$/gm)).toHaveLength(limits.fetchBlocks)
+})
+
+it('lets a reader wait for the block of its id, and ends its events if that block is another', async () => {
+  const { url, stop } = await startHttp({ ...reader, status: () => ({ height: 1 }) }, { host: '127.0.0.1', port: 0 })
+  stopAfter(stop)
+  const response = await fetch(`${url}/events?after=3-${'a'.repeat(16)}`)
+  expect([response.status, (await fetch(`${url}/blocks`)).status]).toEqual([200, 200])
+  for (const height of [2, 3, 4]) emit({ type: 'block', height, digest: 'b'.repeat(64) })
+  expect((await response.text()).match(/^event: .*/gm)).toEqual(['event: status'])
+})
+
+it('answers HEAD /events at once', async () => {
+  const { url } = await listen()
+  expect((await fetch(`${url}/events`, { method: 'HEAD' })).status).toBe(404)
 })
 
 it('forgets a reader that has gone', async () => {
@@ -141,7 +168,7 @@ it.for([
   const statuses = (pages: string[]) => Promise.all(pages.map(async page => (await fetch(outer + page)).status))
   expect(await statuses(['/alive', '/status', '/metrics', '/charters'])).toEqual(Array(4).fill(200))
   const closed = ['/blocks', '/blocks/1', '/heights/ab', '/tokens/bank-1-0', '/records/ab', '/evidence', '/events']
-  expect(await statuses([...closed, '/records/bank-1/arrival'])).toEqual(Array(8).fill(403))
+  expect(await statuses([...closed, '/records/bank-1/arrival', '/verdicts'])).toEqual(Array(9).fill(403))
   expect(await readPage(url, '/evidence')).toEqual([])
   await expect(readPage(outer, '/evidence')).rejects.toThrow('MUPIB_METRICS_TOKEN')
   vi.stubEnv('MUPIB_METRICS_TOKEN', 'secret\n')

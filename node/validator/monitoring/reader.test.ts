@@ -31,6 +31,18 @@ it("shows a channel's record with its amounts", async () => {
   expect(await net.get(0, `/records/${signed.digest}`)).toMatchObject({ channel: { paid: '0', returned: '0' } })
 })
 
+it('ends a page of verdicts with the block that brings it to 4,096 tokens', async () => {
+  net = await TestNetwork.create({ validators: 1 })
+  await net.start(0)
+  const { signed, tokens } = new Hand(net, 'bank').publication(4_097, 'ann')
+  await (await net.client('bank')).submit(signed)
+  const [hand, auditor, heights] = [new Hand(net, 'auditor'), await net.client('auditor'), []]
+  for (const from of [0, 2_048, 4_096])
+    heights.push((await auditor.submit(hand.block('ann', [tokens.slice(from, from + 2_048)]))).height)
+  await net.reach(heights[2])
+  expect((await net.get(0, '/verdicts')).blocks.at(-1).height).toBe(heights[1])
+})
+
 it("does not take a bank's note for a token", async () => {
   net = await TestNetwork.create({ validators: 1 })
   await net.start(0)

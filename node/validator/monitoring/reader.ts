@@ -5,13 +5,16 @@ import { encodeHeader } from '../../../proto/chain.ts'
 import type { Epochs } from '../../../proto/charter/epochs.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import { MupibError } from '../../../proto/errors.ts'
-import { type FeedBlock, type FeedPage, showVerdict } from '../../../proto/feed.ts'
+import { type FeedBlock, type FeedPage, followedBlock, showVerdict } from '../../../proto/feed.ts'
+import type { FollowedBlock } from '../../../proto/feed-types.ts'
 import { encodeFinality } from '../../../proto/finality.ts'
+import { Members } from '../../../proto/payment/members.ts'
 import { answerToJson } from '../../../proto/proof.ts'
 import { decodeRecord, isNote } from '../../../proto/records.ts'
 import { parseSerial } from '../../../proto/serial.ts'
 import { isoTime } from '../../../proto/time.ts'
 import { decodeRecordVerdict, decodeTransactionVerdict } from '../../../proto/verdict.ts'
+import { prunedError } from '../../ledger/pruning.ts'
 import { isExpired } from '../../ledger/publications.ts'
 import { listMembers, sequenceOfSigner, tokenHistory } from '../../ledger/queries.ts'
 import type { SignedUse } from '../../ledger/rows.ts'
@@ -26,7 +29,14 @@ import type { Executor } from '../replica/executor.ts'
 import { batchedIn } from '../snapshots/chain-checks.ts'
 import { type ArrivalSources, showArrival } from './arrival.ts'
 import { finalBlockEvent } from './events.ts'
-import { cursorOf, type ListedBlock, type NodeEvent, type NodeReader, type ShownBlock } from './http.ts'
+import {
+  cursorOf,
+  type ListedBlock,
+  type NodeEvent,
+  type NodeReader,
+  type ShownBlock,
+  type VerdictsPage,
+} from './http.ts'
 import type { Metrics } from './metrics.ts'
 
 function nameOfSigner(state: StateReader, signer: Digest): string | undefined {
@@ -150,8 +160,8 @@ function showProvedBlock(chain: ChainStore, height: number): ShownBlock {
   }
 }
 
-/** A page of the feed, or of missed events, ends with the block that reaches either number. */
-const pageMost = { blocks: 100, leaves: 4_096 } as const
+/** A page of blocks ends with the block that reaches one of these numbers. Tokens count only where each is spelled out. */
+const pageMost = { blocks: 100, leaves: 4_096, tokens: 4_096 } as const
 
 /** The leaves of a record's payments, or those of a batch's token blocks. */
 interface LeavesBelow {
@@ -160,58 +170,93 @@ interface LeavesBelow {
   readonly leaves: readonly Uint8Array[]
 }
 
+/** Returns the height of the first block after a pruned store's horizon. Pruning has left all verdicts from there on. */
+function firstCompleteHeight(chain: ChainStore): number {
+  let [low, high] = [1, chain.tipHeight()! + 1]
+  while (low < high) {
+    const middle = Math.floor((low + high) / 2)
+    if (chain.mustHave(middle).block.header.time > chain.horizon!.time) high = middle
+    else low = middle + 1
+  }
+  return low
+}
+
 /** Returns the leaves below a final record, and those below the token blocks of a batch. Throws `pruned`. */
 function leavesBelow(chain: ChainStore, record: Digest): LeavesBelow[] {
   const answer = chain.answer(record)!
   const { kind, transactions } = decodeRecordVerdict(answer.leaf)
   const leaves = answer.transactions.all()
-  if (leaves.length < transactions) throw chain.prunedError(record)
+  if (leaves.length < transactions) {
+    const [{ height }, completeFrom] = [answer, firstCompleteHeight(chain)]
+    const what = `verdicts of block ${height}, and has all from block ${completeFrom} on`
+    throw prunedError(what, chain.horizon!, { digest: record, height, completeFrom })
+  }
   const own = { record, isBatch: kind === 'tokenBatch', leaves }
   return [own, ...batchedIn(answer).flatMap(block => leavesBelow(chain, block))]
 }
 
-/** Shows a page of final blocks from a height on. It ends before a block with a pruned record, or throws `pruned` if that is the first. */
-function showPage<T>(chain: ChainStore, from: number, show: (stored: StoredBlock, below: LeavesBelow[]) => T): T[] {
+interface WholeBlock {
+  readonly stored: StoredBlock
+  readonly below: readonly LeavesBelow[]
+}
+
+/** Yields a page of final blocks from a height on. It ends before a block with a pruned record, or throws `pruned` if that is the first. */
+function* pageFrom(chain: ChainStore, from: number): Generator<WholeBlock> {
   const last = Math.min(chain.tipHeight()!, from + pageMost.blocks - 1)
-  const page: T[] = []
+  // genesis has no proof until a block follows it
+  if (last === 0) return
   for (let height = from, leaves = 0; height <= last && leaves < pageMost.leaves; height++) {
     const stored = chain.mustHave(height)
     const { records } = stored.block
-    if (height > from && records.some(record => chain.isPruned(record))) break
+    if (height > from && records.some(record => chain.isPruned(record))) return
     const below = records.flatMap(record => leavesBelow(chain, record))
     leaves = below.reduce((sum, one) => sum + 1 + one.leaves.length, leaves)
-    page.push(show(stored, below))
+    yield { stored, below }
   }
-  return page
 }
 
 /** Throws `pruned`. */
 function showFeed(chain: ChainStore, from: number, epoch: number): FeedPage {
-  const show = (stored: StoredBlock, below: LeavesBelow[]): FeedBlock => ({
+  const show = ({ stored, below }: WholeBlock): FeedBlock => ({
     ...showProvedBlock(chain, stored.block.header.height),
     leavesBelow: Object.fromEntries(below.map(({ record, leaves }) => [record, leaves.map(toHex)])),
   })
-  const height = chain.tipHeight()!
   return {
-    height,
+    height: chain.tipHeight()!,
     charters: chain.charters().slice(epoch).map(toHex),
-    blocks: height ? showPage(chain, from, show) : [],
+    blocks: Array.from(pageFrom(chain, from), show),
   }
+}
+
+/** Throws `pruned`. */
+function showVerdicts(chain: ChainStore, { genesis }: Epochs, from: number): VerdictsPage {
+  const members = new Members(genesis)
+  const blocks: FollowedBlock[] = []
+  let tokens = 0
+  for (const { stored, below } of pageFrom(chain, from)) {
+    const leaves = new Map(below.map(({ record, leaves }) => [record, leaves]))
+    const records = stored.block.records.map(record => decodeRecordVerdict(chain.decision(record)!.leaf))
+    const block = followedBlock(stored.block.header, records, record => leaves.get(record)!, members)
+    blocks.push(block)
+    for (const payment of block.records.flatMap(({ payments }) => payments)) tokens += payment.tokens.length
+    if (tokens >= pageMost.tokens) break
+  }
+  return { height: chain.tipHeight()!, blocks }
 }
 
 /** Throws `unknown_cursor`, `pruned`. */
 function showEventsAfter(chain: ChainStore, cursor: string): NodeEvent[] {
   const height = Number.parseInt(cursor, 10)
   const digest = chain.block(height)?.block.digest
-  if (digest === undefined || cursorOf({ type: 'block', height, digest }) !== cursor)
+  if (cursorOf({ type: 'block', height, digest }) !== cursor)
     throw new MupibError('unknown_cursor', `this validator does not have the block of your event ${cursor}`, {
-      hint: 'it is behind, or of another network: try again later, or ask another validator',
+      hint: 'its block of that height is another; check that both validators have the same genesis',
     })
-  return showPage(chain, height + 1, (tip, below) => {
+  return Array.from(pageFrom(chain, height + 1), ({ stored, below }) => {
     const verdicts = { '11': 0, '01': 0, '10': 0, '00': 0 }
     for (const leaf of below.flatMap(({ isBatch, leaves }) => (isBatch ? [] : leaves)))
       for (const { verdict } of decodeTransactionVerdict(leaf).tokens) verdicts[verdict]++
-    return finalBlockEvent({ tip, records: tip.block.records, verdicts }).event
+    return finalBlockEvent({ stored, verdicts }).event
   })
 }
 
@@ -250,6 +295,7 @@ export function createReader(sources: ReaderSources): NodeReader {
       }),
     block: height => careful(() => showProvedBlock(chain, height)),
     feed: (from, epoch) => careful(() => showFeed(chain, from, epoch)),
+    verdicts: from => careful(() => showVerdicts(chain, sources.epochs, from)),
     eventsAfter: cursor => careful(() => showEventsAfter(chain, cursor)),
     height: digest => careful(() => showHeight(chain, digest)),
     token: serial => careful(() => showToken(executor, chain, serial)),
