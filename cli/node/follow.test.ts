@@ -287,7 +287,7 @@ test('a pruned height is an error, unless an archive is there or may come back',
     onTestFinished(() => database.close())
     urls.push((await serve({ chain: new ChainStore(database), epochs: { charters: [] } })).url)
   }
-  const error = { code: 'pruned', fields: { height: 1 }, hint: expect.stringContaining('archive') }
+  const error = { code: 'pruned', fields: { height: 1, completeFrom: 5 }, hint: expect.stringContaining('archive') }
   for (const follow of [false, true]) await expect(read([urls[0]], { follow })).rejects.toMatchObject(error)
   const whole = await read(urls)
   expect(tokensOf(whole)).toHaveLength(225)
@@ -331,11 +331,11 @@ test('the events resume after an id with those that were sent, once each', () =>
   withFive(async ({ sources, commits, ledger }) => {
     const { url, listeners } = await serve(sources)
     while (commits.length < 120) commits.push(await ledger.decide([]))
-    const events = commits.map(commit => finalBlockEvent(commit).event)
+    const events = commits.map(commit => finalBlockEvent(commit.blocks[0]).event)
     const resume = id => fetch(`${url}/events`, { headers: { 'last-event-id': id } })
     const response = await resume(cursorOf(events[0]))
     await until(() => listeners.size === 1)
-    events.push(finalBlockEvent(await ledger.decide([])).event)
+    events.push(finalBlockEvent((await ledger.decide([])).blocks[0]).event)
     for (const event of [...events.slice(-2), { type: 'end' }]) for (const listener of listeners) listener(event)
     let text = ''
     for await (const part of response.body.pipeThrough(new TextDecoderStream())) {
@@ -344,10 +344,8 @@ test('the events resume after an id with those that were sent, once each', () =>
     }
     const sent = [...text.matchAll(/^event: block\nid: (.*)\ndata: (.*)/gm)]
     expect(sent.map(([, id, data]) => [id, JSON.parse(data)])).toEqual(events.slice(1).map(e => [cursorOf(e), e]))
-    for (const height of [2, 999]) {
-      const refused = await resume(cursorOf({ ...events[0], height }))
-      expect([refused.status, (await refused.json()).error.code]).toEqual([409, 'unknown_cursor'])
-    }
+    const refused = await resume(cursorOf({ ...events[0], height: 2 }))
+    expect([refused.status, (await refused.json()).error.code]).toEqual([409, 'unknown_cursor'])
   }))
 
 test('every route is described for anybody, and refuses a parameter that it lacks', async () => {

@@ -45,7 +45,11 @@ const lastingCodes: readonly string[] = ['pruned', 'permission', 'bad_proof']
 /** Says why a validator has not shown the block at a height. */
 function failureOf(name: string, height: number, cause: MupibError): MupibError {
   const { code, message } = cause
-  if (code === 'pruned') return new MupibError(code, message, { hint: archiveHint, height, cause })
+  if (code === 'pruned') {
+    const completeFrom = (cause.cause as MupibError).fields.completeFrom
+    const named = Number.isSafeInteger(completeFrom) && { completeFrom }
+    return new MupibError(code, message, { hint: archiveHint, height, ...named, cause })
+  }
   if (code === 'bad_proof')
     return new MupibError(code, `${name} shows what genesis does not prove: ${message}`, { cause })
   if (code === 'not_found') return new MupibError('unreachable', `${name} is no validator`, { cause })

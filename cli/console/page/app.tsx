@@ -117,7 +117,7 @@ function App({ extras }: { extras: PageExtras }) {
           <p class="problem unknown">
             Blocks, tokens and events need the secret of {now.locked.join(', ')}.
             <span class="hint">
-              Put the text of metrics.token into MUPIB_METRICS_TOKEN, and start the console again.
+              Start the console again with --node ADDRESS=FILE, where FILE holds that validator's metrics.token.
             </span>
           </p>
         )}

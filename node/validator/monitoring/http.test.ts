@@ -6,6 +6,7 @@ import * as net from 'node:net'
 import { afterEach, expect, it, onTestFinished, vi } from 'vitest'
 import { limits } from '../../../proto/limits.ts'
 import { readPage } from '../../platform/http/client.ts'
+import { ValidatorAddress } from '../../platform/http/validator-address.ts'
 import { stopAfter } from '../../testing/p2p.ts'
 import { until } from '../../testing/waiting.ts'
 import { type NodeEvent, type NodeReader, startHttp } from './http.ts'
@@ -170,8 +171,6 @@ it.for([
   const closed = ['/blocks', '/blocks/1', '/heights/ab', '/tokens/bank-1-0', '/records/ab', '/evidence', '/events']
   expect(await statuses([...closed, '/records/bank-1/arrival', '/verdicts'])).toEqual(Array(9).fill(403))
   expect(await readPage(url, '/evidence')).toEqual([])
-  await expect(readPage(outer, '/evidence')).rejects.toThrow('MUPIB_METRICS_TOKEN')
-  vi.stubEnv('MUPIB_METRICS_TOKEN', 'secret\n')
-  onTestFinished(() => void vi.unstubAllEnvs())
-  expect(await readPage(outer, '/evidence')).toEqual([])
+  await expect(readPage(outer, '/evidence')).rejects.toThrow('ADDRESS=FILE')
+  expect(await readPage(new ValidatorAddress(outer, 'secret\n'), '/evidence')).toEqual([])
 })

@@ -79,7 +79,7 @@ function knownOf(logs: readonly (readonly LogLine[])[], pages: readonly ListedBl
   const verdicts = new Map<string, Record<Verdict, number>>()
   const chain = new Map<number, string>()
   for (const lines of logs) {
-    // A node that catches up logs the verdicts of many blocks in the line of the last one, so ignore those counts.
+    // Up to 0.6.0, a node that caught up logged the verdicts of many blocks in the line of the last one, so ignore those counts.
     const stretches = new Set(lines.filter(({ event }) => event === 'caught_up').map(({ height }) => height))
     for (const { height, digest, verdicts: counts } of blockLines(lines)) {
       if (!chain.has(Number(height))) chain.set(Number(height), String(digest))
