@@ -115,7 +115,10 @@ function finalFailure(
   hasSeenTip: boolean,
 ): MupibError | undefined {
   const lasting = failures.filter(({ code }) => lastingCodes.includes(code))
-  const pruned = failures.filter(({ code }) => code === 'pruned')
+  // The first one is that of the validator that has kept the most.
+  const pruned = failures
+    .filter(({ code }) => code === 'pruned')
+    .sort((a, b) => Number(a.fields.completeFrom) - Number(b.fields.completeFrom))
   // Every block is verified, so a follower goes on while a single validator may still serve it.
   if (follow) return lasting.length === validators ? (pruned[0] ?? lasting[0]) : undefined
   if (!hasSeenTip) return pruned[0] ?? lasting[0] ?? failures[0]
