@@ -41,7 +41,7 @@ beforeAll(() => {
 
 afterAll(() => fs.rmSync(root, { recursive: true }))
 
-it('builds a program that loads no undici with node:http, and that keeps its compiled code beside it', async () => {
+it('builds a program that loads no undici with node:http, and whose owner keeps its compiled code beside it', async () => {
   write(
     'main.ts',
     `import { STATUS_CODES } from 'node:http'
@@ -49,6 +49,9 @@ it('builds a program that loads no undici with node:http, and that keeps its com
   )
   expect(await run('mupib.js')).toBe('Payment Required true')
   await run('build.js')
+  const asAnotherUser = '--import=data:text/javascript,process.geteuid=()=>process.getuid()+1'
+  await promisify(execFile)(process.execPath, [asAnotherUser, path.join(root, 'cli/mupib.js')])
+  expect(fs.globSync('.build/*/cli/compile-cache', { cwd: root })).toEqual([])
   expect(await run('mupib.js')).toBe('Payment Required false')
   expect(fs.globSync('.build/*/cli/compile-cache/*/*', { cwd: root })).not.toEqual([])
   const [cache] = fs.globSync(path.join(root, '.build/*/cli/compile-cache'))
