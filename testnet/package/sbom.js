@@ -11,6 +11,8 @@ export function sbomOf(folders) {
   const libraries = manifests.map(({ name, version }) => `${name}@${version}`)
   // To npm, the bundled libraries are development dependencies, so it lists everything and we select.
   const args = ['sbom', '--sbom-format=cyclonedx', '--package-lock-only', '--include=dev']
+  // During `npm install --global`, npm would inherit that option and look for a global lockfile.
+  args.push('--global=false', '--location=project')
   const { components, dependencies, ...sbom } = JSON.parse(execFileSync('npm', args, { cwd: root, maxBuffer: 2 ** 26 }))
   const bundled = components
     .filter(component => libraries.includes(component['bom-ref']))
