@@ -1,4 +1,4 @@
-// Writes more than any reader's buffer holds, as a service does. At its exit, writes its metrics into the named file.
+// Writes more than the queue and any reader's buffer hold, as a service does. At its exit, writes its metrics into the named file.
 import { writeFileSync } from 'node:fs'
 import { Registry } from '@prometheus-io/client'
 import { createLog } from '../../validator/monitoring/events.ts'
@@ -9,7 +9,7 @@ import { logStderr } from './log-output.ts'
 outliveOutput()
 logStderr()
 const log = createLog('info', 'v1')
-for (let line = 0; line < 1_000; line++) {
+for (let line = 0; line < 2_000; line++) {
   log.info({ line }, 'x'.repeat(1_000))
   process.stderr.write(`${'y'.repeat(1_000)}\n`)
 }

@@ -27,31 +27,46 @@ test.skipIf(process.platform !== 'linux').for([
   })
 })
 
-test('every line is whole or counted, and the gap is marked although no further line comes', () =>
+/** Logs lines of 9 kB into a pipe whose reader pauses, and returns all that the reader gets. The pipe fills in the middle of a line. */
+const burst = (count, goOn = () => vi.advanceTimersToNextTimer()) =>
   withTempFolder(async folder => {
     execFileSync('mkfifo', [join(folder, 'pipe')])
     const fd = fs.openSync(join(folder, 'pipe'), fs.constants.O_RDWR | fs.constants.O_NONBLOCK)
     onTestFinished(() => fs.closeSync(fd))
-    vi.useFakeTimers()
+    vi.useFakeTimers({ now: 0 })
     onTestFinished(() => void vi.useRealTimers())
-    const buffer = Buffer.alloc(2 ** 22)
-    const read = () => buffer.toString('utf8', 0, fs.readSync(fd, buffer))
-    const [output, before, since] = [logOutput({ fd }, 'v1'), droppedLogLines(), new Date().toISOString()]
-    // The pipe fills in the middle of a line.
-    for (let line = 0; line < 300; line++) output.write(`${JSON.stringify({ line, text: 'é'.repeat(4_500) })}\n`)
+    const [buffer, chunks] = [Buffer.alloc(2 ** 22), []]
+    const read = () => chunks.push(Buffer.from(buffer.subarray(0, fs.readSync(fd, buffer))))
+    const [output, before] = [logOutput({ fd }, 'v1'), droppedLogLines()]
+    for (let line = 0; line < count; line++) output.write(`${JSON.stringify({ line, text: 'é'.repeat(4_500) })}\n`)
     vi.advanceTimersByTime(5_000)
-    let text = read()
-    expect(text.endsWith('\n')).toBe(false)
-    vi.advanceTimersByTime(1_000)
-    text += read()
+    for (read(); vi.getTimerCount() > 0; read()) goOn(read)
     output.write('')
     output.write('{"line":"next"}\n')
-    const lines = `${text}${read()}`.trimEnd().split('\n')
-    const kept = lines.length - 2
-    expect(lines.map(line => JSON.parse(line))).toMatchObject([
-      ...Array.from({ length: kept }, (_, line) => ({ line })),
-      { level: 40, node: 'v1', event: 'log_gap', lines: 300 - kept, since },
-      { line: 'next' },
-    ])
-    expect([droppedLogLines() - before, vi.getTimerCount()]).toEqual([300 - kept, 0])
-  }))
+    read()
+    const lines = Buffer.concat(chunks).toString().trimEnd().split('\n')
+    return { lines: lines.map(line => JSON.parse(line)), dropped: droppedLogLines() - before }
+  })
+
+const numbered = length => Array.from({ length }, (_, line) => ({ line }))
+
+test('a reader that pauses gets all of a burst of 900 kB', async () => {
+  expect(await burst(100)).toMatchObject({ lines: [...numbered(100), { line: 'next' }], dropped: 0 })
+})
+
+test('a service that exits first writes its queue, while the reader takes lines', async () => {
+  const exit = read => {
+    const sleep = vi.spyOn(Atomics, 'wait')
+    onTestFinished(() => sleep.mockRestore())
+    sleep.mockImplementationOnce(() => {}).mockImplementation(read)
+    process.rawListeners('exit').at(-1)()
+    vi.clearAllTimers()
+  }
+  expect((await burst(100, exit)).lines).toMatchObject([...numbered(100), { line: 'next' }])
+})
+
+test('every line is whole or counted, and the gap is marked although no further line comes', async () => {
+  const { lines, dropped } = await burst(300)
+  const gap = { level: 40, node: 'v1', event: 'log_gap', lines: dropped, since: new Date(0).toISOString() }
+  expect(lines).toMatchObject([...numbered(300 - dropped), gap, { line: 'next' }])
+})
