@@ -100,6 +100,38 @@ it('ends an attempt when a command names its reference', async () => {
   expect([balance(), attempts()]).toEqual([10n, []])
 })
 
+it.for([
+  ['is cut off', stored => stored.slice(0, 40)],
+  ['is empty', () => ''],
+  ['lacks its fields', () => '{}'],
+  ['has no time', stored => stored.replace('"time"', '"tame"')],
+  ['has another digest', stored => stored.replace(/(?<="what":")./, digit => (digit === '0' ? '1' : '0'))],
+  ['has another reference', stored => stored.replace(/(?<="handle":")./, digit => (digit === '0' ? '1' : '0'))],
+])('names a file that %s, and moves nothing until it is deleted', async ([, damage]) => {
+  await loseAnswer()
+  const file = join(world.bank.home.dir, attempts()[0])
+  fs.writeFileSync(file, damage(fs.readFileSync(file, 'utf8')))
+  for (const more of [[], ['--reference', 'another']]) {
+    const { errors } = await deposit(...more)
+    expect(balance()).toBe(5n)
+    expect(errorOf({ errors })).toMatchObject({
+      code: 'store_corrupt',
+      message: expect.stringContaining(file),
+      hint: expect.stringContaining('delete the file'),
+    })
+  }
+  fs.rmSync(file)
+  expect([(await deposit()).exitCode, balance()]).toEqual([0, 10n])
+})
+
+it('finishes an attempt of 0.6.0, which has no checksum', async () => {
+  await loseAnswer()
+  const file = join(world.bank.home.dir, attempts()[0])
+  const { id, what, handle, time } = JSON.parse(fs.readFileSync(file, 'utf8'))
+  fs.writeFileSync(file, JSON.stringify({ id, what, handle, time }))
+  expect([(await deposit()).exitCode, balance()]).toEqual([0, 5n])
+})
+
 it('never takes over the attempt of a command that runs, but that of one that was killed', async () => {
   const child = spawn(process.execPath, [program, ...argsOf()], { stdio: 'ignore' })
   onTestFinished(() => void child.kill('SIGKILL'))

@@ -91,6 +91,10 @@ export class OwnedStore implements Database {
     return this.#head
   }
 
+  get term(): string {
+    return lastTerm(this.#head).id
+  }
+
   /** Why the last statement did not go through, while it is being repeated. */
   get outage(): MupibError | undefined {
     return this.#outage

@@ -50,6 +50,8 @@ export type PartReader = (from: number, length: number) => Uint8Array
 
 /** Readers may keep the returned values, but must not change them. */
 export interface Database {
+  /** Only of a store that several machines share: names the time for which this process is its primary. */
+  readonly term?: string
   /** Returns the value, or undefined. Throws CorruptionError if its checksum fails. */
   get(key: Uint8Array): Uint8Array | undefined
   /**
