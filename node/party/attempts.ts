@@ -54,12 +54,14 @@ export const attemptOperations = <Party>(storeOf: (party: Party) => AttemptStore
   }).does(async party => ({ isShared: storeOf(party).isShared, attempts: await storeOf(party).list() })),
   storeAttempt: operationOn<Party>()('POST /attempts', 'stores an attempt, before its command moves money', {
     body: object(fields),
+    answer: object({}),
   }).does(async (party, attempt) => {
     await storeOf(party).put(attempt)
     return {}
   }),
   endAttempt: operationOn<Party>()('POST /attempts/end', 'forgets an attempt', {
     body: object({ id: fields.id }),
+    answer: object({}),
   }).does(async (party, { id }) => {
     await storeOf(party).delete(id)
     return {}

@@ -140,6 +140,8 @@ describe('who may ask what', () => {
         "/acts",
         "/admissions",
         "/applications",
+        "/attempts",
+        "/attempts/end",
         "/books",
         "/channels",
         "/channels/{channel}",
