@@ -46,7 +46,8 @@ export const errorAnswer = (status: number, error: MupibError, headers: StoredRe
   jsonAnswer(status, { error: error.toJSON() }, headers)
 
 export function methodAnswer(allowed: readonly string[]): StoredResponse {
-  const hint = 'use a method in Allow, and name no other in a header; the seller can open a method with a price of 0'
+  const hint =
+    'use a method in Allow, name no other in a header, and send no body with GET; the seller can open a method with a price of 0'
   const error = new MupibError('method_not_allowed', 'this path has a price for another method', { hint })
   return errorAnswer(405, error, { allow: allowed.join(', ') })
 }

@@ -1,6 +1,8 @@
 // The servers here ignore the method, as file servers do.
+import { once } from 'node:events'
 import { createServer, request as send } from 'node:http'
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import http2 from 'node:http2'
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { paywall } from './paywall.ts'
 import { proxyTo, upstreamOf } from './proxy.ts'
 import { Shop, summaryOf } from './testing/shop.ts'
@@ -64,6 +66,18 @@ describe.each(Object.keys(servers))('the %s', kind => {
     expect((await fetch(url + path, { method })).status).toBe(status)
   })
 
+  it.each([
+    ['GET', '/ask', { 'content-length': 8 }, 405],
+    ['GET', '/ask', { 'transfer-encoding': 'chunked' }, 405],
+    ['HEAD', '/ask', { 'content-length': 8 }, 405],
+    ['GET', '/api/sample', { 'content-length': 8 }, 200],
+    ['HEAD', '/api/report', { 'content-length': 8 }, 402],
+    ['GET', '/other', { 'content-length': 8 }, 200],
+  ])('answers %s %s with a body of %j with %i', async (method, path, headers, status) => {
+    const response = await new Promise(resolve => send(url + path, { method, headers }, resolve).end('question'))
+    expect(response.resume().statusCode).toBe(status)
+  })
+
   it.each(['x-http-method-override', 'x-http-method', 'x-method-override'])(
     'refuses %s if it leads to another price',
     async name => {
@@ -108,6 +122,19 @@ it.each([
 ])('with %j, POST /api/report gets %i', async (routes, status) => {
   const url = await shop.listen(await servers.middleware(paywall(till, routes)))
   expect((await fetch(`${url}/api/report`, { method: 'POST' })).status).toBe(status)
+})
+
+it('tells a GET with a body from one without in HTTP/2, where it needs no length', async () => {
+  const server = http2.createServer(await servers.middleware(paywall(till, prices)))
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  const session = http2.connect(`http://127.0.0.1:${server.address().port}`)
+  onTestFinished(() => {
+    session.destroy()
+    server.close()
+  })
+  const statusOf = async stream => (await once(stream.resume(), 'response'))[0][':status']
+  expect(await statusOf(session.request({ ':path': '/ask' }))).toBe(200)
+  expect(await statusOf(session.request({ ':path': '/ask' }, { endStream: false }).end('question'))).toBe(405)
 })
 
 it('runs no handler for a preflight with a body', async () => {
