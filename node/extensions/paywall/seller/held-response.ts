@@ -217,6 +217,8 @@ export class HeldResponse {
     const body = this.#stopHolding()
     setHeaders(response, headers)
     if (this.#status === undefined) return
+    // nginx would otherwise hold the parts of a stream back until its buffer is full.
+    if (!this.#hasEnded && !response.hasHeader('content-length')) response.setHeader('x-accel-buffering', 'no')
     finishHeaders(response, this.#status, this.#hasEnded ? body.length : undefined)
     this.#real.writeHead(this.#status)
     const sendsBody = hasBody(response, this.#status)

@@ -301,6 +301,7 @@ describe('a paywall', () => {
       const response = await send()
       const chunks = response.body.pipeThrough(new TextDecoderStream()).getReader()
       expect([summaryOf(response), (await chunks.read()).value]).toEqual(['200 paid', 'first'])
+      expect(response.headers.get('x-accel-buffering')).toBe('no')
       last.resolve()
       expect((await chunks.read()).value).toBe('last')
       const repeat = await send()

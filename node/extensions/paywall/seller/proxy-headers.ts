@@ -6,6 +6,7 @@
 
 import type { IncomingMessage } from 'node:http'
 import { MupibError } from '../../../../proto/errors.ts'
+import { isEventStream } from '../../../../proto/tabs/meter.ts'
 import { headerNames } from '../../../../proto/x402/headers.ts'
 import { chargesOf } from '../../tabs/paywall/charges.ts'
 import { type Origin, originOf } from './origin.ts'
@@ -114,5 +115,7 @@ export function responseHeaders(answer: IncomingMessage, upstream: URL, client: 
     const references = [value].flat().map(reference => throughPaywall(reference, upstream, client))
     return [name, references.length === 1 ? references[0] : references]
   })
-  return { ...Object.fromEntries(passed), ...lengthOf(answer) }
+  // nginx would otherwise hold events back, also on a free path.
+  const unbuffered = isEventStream(answer.headers['content-type']) && { 'x-accel-buffering': 'no' }
+  return { ...unbuffered, ...Object.fromEntries(passed), ...lengthOf(answer) }
 }

@@ -200,7 +200,9 @@ it('a paid response and its repeat are what the upstream gives', async () =>
       const head = [`Host: ${new URL(proxyUrl).host}`, 'Connection: close', `Payment-Signature: ${header}`]
       const request = { method: 'GET', bytes: `GET /paid HTTP/1.1\r\n${head.join('\r\n')}\r\n\r\n` }
       const essenceOf = ({ status, headers, body }) => {
-        const kept = headers.filter(([name]) => !/^(payment-response|cache-control|content-length)$/.test(name))
+        const kept = headers.filter(
+          ([name]) => !/^(payment-response|cache-control|content-length|x-accel-buffering)$/.test(name),
+        )
         return { status, headers: kept, body }
       }
       const direct = essenceOf(await exchange(upstreamUrl, request))

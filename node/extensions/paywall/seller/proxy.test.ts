@@ -28,6 +28,12 @@ async function proxyFor(upstream, base = '', options = {}) {
 const raw = (url, path, options = {}, body?) =>
   new Promise(resolve => send(url, { path, ...options }, resolve).end(body))
 
+it('tells nginx not to hold events back, also on a free path', async () => {
+  const url = await proxyFor(({ url }, response) => response.writeHead(200, { 'content-type': url.slice(1) }).end())
+  const bufferingOf = async type => (await fetch(`${url}/${type}`)).headers.get('x-accel-buffering')
+  expect([await bufferingOf('text/event-stream'), await bufferingOf('text/html')]).toEqual(['no', null])
+})
+
 it('tells the upstream payer and payment, in headers that a client cannot forge', async () => {
   const url = await proxyFor(echo, '/base/')
   const headers = { 'mupib-payer': 'bob', Mupib_Payment: 'forged', 'x-http-method-override': 'PUT', 'x-own': 'kept' }
