@@ -25,7 +25,7 @@ import { answerText, type ChannelLedger } from '../../channels/relays.ts'
 import type { CertifiedStatus, ChannelStore } from '../../channels/store.ts'
 import { patientFetch } from '../../paywall/buyer/patient-fetch.ts'
 import type { Budget, Spending } from '../../paywall/buyer/spending.ts'
-import { BuyerBooks } from './rules.ts'
+import { BuyerBooks, type BuyerState } from './rules.ts'
 
 export interface TabContext extends WalletContext {
   readonly store: ChannelStore
@@ -94,7 +94,7 @@ export class BuyerTab {
   /** Begins at the time in microseconds, so that it is above the numbers of the wallet's earlier starts. */
   #lastCall = Date.now() * 1_000
   #hasResumed = false
-  #storedBound: bigint
+  #stored: Pick<BuyerState, 'acknowledged' | 'bound'>
   #written: Promise<void> = Promise.resolve()
   #opening: Promise<void> | undefined
 
@@ -104,13 +104,13 @@ export class BuyerTab {
     const { top, vendor } = decodeOwn(own)
     this.#context = context
     this.#top = top
-    this.#storedBound = BigInt(bound)
+    this.#stored = { acknowledged: BigInt(acknowledged), bound: BigInt(bound) }
     this.channel = channel
     this.terms = terms
     this.vendor = vendor.name
     this.address = vendor.url
     this.origin = new URL(vendor.url).origin
-    this.books = new BuyerBooks(terms, { index, acknowledged: BigInt(acknowledged), bound: BigInt(bound) })
+    this.books = new BuyerBooks(terms, { index, ...this.#stored })
     this.endedBy = endedBy
     this.counted = counted
   }
@@ -232,7 +232,7 @@ export class BuyerTab {
       this.#written = Promise.all([this.#written, counted]).then(() => {})
     }
     // `voucher` waits for this write, and throws its error.
-    if (credit > 0n || this.books.bound > this.#storedBound) this.save(this.books.credit).catch(() => {})
+    if (credit > 0n || this.books.bound > this.#stored.bound) this.save(this.books.credit).catch(() => {})
   }
 
   /** Ends a call; see `BuyerBooks.end`. Later calls for it change nothing. */
@@ -256,7 +256,7 @@ export class BuyerTab {
       endedBy: this.endedBy,
       isReviewed,
     }
-    this.#storedBound = bound
+    this.#stored = { acknowledged, bound }
     this.#written = this.#written.then(() => this.#context.store.putTab(this.channel, row))
     return this.#written
   }
@@ -328,7 +328,8 @@ export class BuyerTab {
   async stop(): Promise<void> {
     await this.#turns.close()
     if (!this.mayHoldMoney) return this.#context.store.drop(this.channel)
-    if (this.books.bound !== this.#storedBound || this.endedBy) await this.save()
+    const { acknowledged, bound } = this.#stored
+    if (this.books.acknowledged !== acknowledged || this.books.bound !== bound || this.endedBy) await this.save()
     await this.#written
   }
 }

@@ -25,6 +25,14 @@ const settlesAt = (bar: Bar, paid: bigint) =>
   eventually(() => expect(bar.money()).toEqual({ vendor: paid, buyerLacks: paid }), 10_000)
 
 describe('a fixed price on a tab', () => {
+  it('is stored when the wallet closes, also if it uses up the credit exactly', async () => {
+    const bar = await Bar.start(world, { '/*': '400000micro' })
+    const pay = bar.fetch()
+    for (let calls = 0; calls < 5; calls++) await textOf(pay('/'))
+    await bar.restartBuyer()
+    expect(await (await bar.core.tabs()).list()).toMatchObject([{ credit: 2n, spent: 2_000_000n }])
+  })
+
   it('TS6: adds up overlapping calls, rounds up once, and gives the rest of the deposit back', async () => {
     const bar = await Bar.start(world, { 'GET /quote/*': '10001micro' })
     bar.handler = (request, response) => setTimeout(() => response.end(request.url), Math.random() * 5)
