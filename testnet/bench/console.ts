@@ -4,6 +4,7 @@ import { once } from 'node:events'
 import { availableParallelism } from 'node:os'
 import { createInterface } from 'node:readline'
 import { rounded } from '../../cli/terminal/statistics.ts'
+import { patientFetch } from '../../node/extensions/paywall/buyer/patient-fetch.ts'
 import { sum } from '../../node/platform/runtime/lists.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Progress } from '../network/network.ts'
@@ -45,7 +46,7 @@ async function watchNetwork(dir: string, signal: AbortSignal): Promise<OpenConso
   const asking = (async () => {
     while (!closing.signal.aborted) {
       const from = Math.floor(Date.now() / 1_000) - 1
-      const answer = await fetch(`${origin}/api/now?from=${from}`, {
+      const answer = await patientFetch(`${origin}/api/now?from=${from}`, {
         headers: { authorization: `Bearer ${hash.slice(1)}` },
       })
       await answer.arrayBuffer()

@@ -8,6 +8,7 @@ import { percentile, rounded } from '../../cli/terminal/statistics.ts'
 import { createVendor } from '../../cli/till/create.ts'
 import { createWallet } from '../../cli/wallet/operations.ts'
 import { clientScheme, publicWallet } from '../../node/extensions/paywall/buyer/open-wallet.ts'
+import { patientFetch } from '../../node/extensions/paywall/buyer/patient-fetch.ts'
 import type { PayingFetch, Wallet } from '../../node/extensions/paywall/buyer/public-types.ts'
 import { FullWallet } from '../../node/extensions/wallet.ts'
 import { shutDown } from '../../node/platform/runtime/shut-down.ts'
@@ -86,7 +87,7 @@ async function compare({ core, wallet, pay }: Buyer, url: string, options: Bench
 
 /** Returns the size of a header as the x402 packages send it, which is a little more than our wallet's. */
 async function headerRow({ core, wallet }: Buyer, url: string): Promise<BenchRow> {
-  const unpaid = await fetch(url)
+  const unpaid = await patientFetch(url, {})
   await unpaid.text()
   const accepted = readPaymentRequired(unpaid.headers.get(headerNames.required)!, core.home.network)!
   const scheme = clientScheme(wallet, { maxPrice: tokensInHeader, topUp })

@@ -12,7 +12,7 @@ async function serve(listener) {
   return { server, port: server.address().port }
 }
 
-/** Starts a proxy that answers by itself, and a service. `far` is on loopback too, in a form that `isLoopback` does not know. */
+/** Starts a proxy that answers by itself, and a service. `far` is on loopback too, in a form that `isThisMachine` does not know. */
 async function behindProxy(more = {}) {
   const service = await serve((_request, response) => response.end('direct'))
   const proxy = await serve((request, response) => response.end(`proxied ${request.url}`))

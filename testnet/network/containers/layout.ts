@@ -42,7 +42,7 @@ export const keyName = ({ name }: Container): string => `${name}-key`
 export const probe = ({ httpPort }: Container, route: '/alive' | '/health'): string[] => [
   'node',
   '-e',
-  `http.get({ host: '127.0.0.1', port: ${httpPort}, path: '${route}' }, r => process.exit([200, 429].includes(r.statusCode) ? 0 : 1))`,
+  `http.get({ host: '127.0.0.1', port: ${httpPort}, agent: false, path: '${route}' }, r => process.exit([200, 429].includes(r.statusCode) ? 0 : 1))`,
 ]
 
 /** What both generated files tell the operator who edits them. */

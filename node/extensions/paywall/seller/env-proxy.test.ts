@@ -13,7 +13,7 @@ async function serve(listener) {
 }
 
 test('an upstream on another host is reached through the proxy', async () => {
-  // This is loopback too, in a form that `isLoopback` does not know.
+  // This is loopback too, in a form that `isThisMachine` does not know.
   const upstream = `http://[::ffff:7f00:1]:${await serve((_request, response) => response.end('direct'))}`
   const proxy = await serve((request, response) => response.end(`proxied ${request.url}`))
   onTestFinished(http.setGlobalProxyFromEnv({ HTTP_PROXY: `http://127.0.0.1:${proxy}` }))
