@@ -71,9 +71,12 @@ export async function runFetch(output: Output, command: Command, flags: FetchFla
   const request = await RepeatableRequest.of(url, init)
   if (flags.dryRun) return inWallet(output, flags, (wallet, limits) => showPrice(output, wallet, request, limits))
   let answered: Fetched | undefined
-  const isOpen = (_key: string, failure?: MupibError): true | undefined => isUnfinished(answered, failure) || undefined
+  let isRepeat = false
+  const isOpen = (_key: string, failure?: MupibError): true | undefined =>
+    isUnfinished(answered, failure, isRepeat) || undefined
   const intent = { home: openWalletHome(output.dir, flags.user), what: [request.fingerprint], isOpen }
   await withAttempt(command, intent, async ({ earlier, store }) => {
+    isRepeat = earlier !== undefined
     const key = earlier ?? randomBytes(32).toString('hex')
     const attempt = { key, store: (): void => void store(key) }
     let printing: { readonly printed: Promise<void> } | undefined
@@ -84,6 +87,7 @@ export async function runFetch(output: Output, command: Command, flags: FetchFla
       printing = await beginPrinting(output, wallet, fetched, file, flags.include === true)
     })
     await printing?.printed
+    if (isOpen(key)) output.progress('the call may be charged; repeat the same command, and it is paid only once')
   })
 }
 
@@ -101,13 +105,19 @@ function inWallet(
 }
 
 /** Returns whether a repeat has to continue a call, beyond the failures after which any command's outcome is unknown. */
-function isUnfinished(answered: Fetched | undefined, failure: MupibError | undefined): boolean {
-  if (!answered) return failure?.code === 'payment_pending'
+function isUnfinished(answered: Fetched | undefined, failure: MupibError | undefined, isRepeat: boolean): boolean {
+  const code = failure?.code
+  // A refusal of a repeat, such as that of a bank to open a tab, says nothing about the first attempt.
+  if (!answered) return isRepeat ? code !== 'response_gone' && code !== 'payment_declined' : code === 'payment_pending'
   // The body is paid for and incomplete, unless the buyer's own limit has ended it.
-  if (failure) return failure.code !== 'price_too_high' && failure.code !== 'over_budget'
-  const { response, call } = answered
-  // The paywall is still working on an earlier attempt, or a gateway has failed in its place.
-  return call !== undefined && (response.status === 409 || (response.status >= 400 && call.charged === undefined))
+  if (failure) return code !== 'price_too_high' && code !== 'over_budget'
+  const { response, entry, call } = answered
+  const { status, headers } = response
+  if (entry || status < 400) return false
+  // With 409, the paywall is still working on an earlier attempt. With 503, it has stopped before it looked for one.
+  if (call && headers.has(headerNames.response)) return status === 409 || (status === 503 && isRepeat)
+  // A gateway has answered in the paywall's place.
+  return isRepeat || (call !== undefined && call.charged !== 0n)
 }
 
 /** As an error, the seller's answer does not overwrite the part of a file that has arrived. */

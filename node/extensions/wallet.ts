@@ -1,8 +1,10 @@
 // The wallet of every shipped program: the core, with payments for HTTP calls (paywall/buyer/) and tabs (tabs/buyer/).
 // A program that opened the core alone would leave rejected calls counted against the user's budgets.
 
+import { abandon } from '../platform/runtime/shut-down.ts'
 import { type OpenedWallet, openWalletStore, WalletCore, type WalletOptions } from '../wallet/wallet.ts'
 import { CallPayments } from './paywall/buyer/call-payments.ts'
+import { dropStoredUrls } from './paywall/buyer/old-urls.ts'
 import { oldSpendingRange, Spending } from './paywall/buyer/spending.ts'
 import { keyedCallsRange, StoredCalls } from './paywall/buyer/stored-calls.ts'
 import type { WalletTabs } from './tabs/buyer/wallet-tabs.ts'
@@ -27,7 +29,11 @@ export class FullWallet extends WalletCore {
 
   /** Opens the store. Open entries wait for `recover`, except HTTP calls. Throws like `openWalletStore`. */
   static override async open(options: WalletOptions): Promise<FullWallet> {
-    return new FullWallet(await openWalletStore(options, [oldSpendingRange(), keyedCallsRange]))
+    const opened = await openWalletStore(options, [oldSpendingRange(), keyedCallsRange])
+    const { store } = opened.state
+    // Only a browser brings a store of its own, and its wallet links to the pages that it has bought.
+    if (!options.database) await dropStoredUrls(store.database).catch(error => abandon(error, opened.news, store))
+    return new FullWallet(opened)
   }
 
   /** Returns the wallet's tabs. The first call opens the channel store. Throws like opening a store, and `stopped`. */

@@ -44,6 +44,7 @@ export interface CallLimits {
 
 /** The request that a payment is for. */
 export interface PaidRequest {
+  /** It is stored as `KeyedCall.url`. */
   readonly url: string
   /** Digest of its method, URL and body. */
   readonly request: Digest

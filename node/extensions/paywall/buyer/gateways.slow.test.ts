@@ -1,10 +1,10 @@
-import { request as forward } from 'node:http'
+import { request as forward, type RequestListener } from 'node:http'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
-import { headerNames } from '../../../../proto/x402/headers.ts'
+import { encodeHeader, headerNames } from '../../../../proto/x402/headers.ts'
 import { Counterparties } from '../../../wallet/counterparties.ts'
 import { hasNginx, startNginx } from '../seller/testing/nginx.ts'
 import { publicWallet } from './open-wallet.ts'
-import { Market } from './testing/market.ts'
+import { Market, skipTime } from './testing/market.ts'
 
 const priceInPath = { '/*': request => request.url.slice(1) }
 
@@ -54,6 +54,61 @@ describe('an error without our header', () => {
     const [{ pay }, url] = await Promise.all([open(market), gateway(market, [400, 431, 431])])
     expect((await pay(url)).status).toBe(400)
     await expect(pay(url)).rejects.toMatchObject({ code: 'header_too_large' })
+  })
+})
+
+describe('a failure after an attempt whose outcome is unknown (U11)', () => {
+  /** Starts a gateway that gives each payment to the next of `steps`, and to the paywall once they are used up. */
+  async function start() {
+    const market = await Market.start()
+    const required = (await fetch(market.url)).headers.get(headerNames.required)!
+    const steps: RequestListener[] = []
+    const pass = ({ url, headers }, then) => forward(market.url + url, { headers }, then).end()
+    const url = await market.listen((request, response) => {
+      const step = request.headers[headerNames.signature] && steps.shift()
+      if (step) step(request, response)
+      else pass(request, answer => answer.pipe(response.writeHead(answer.statusCode, answer.headers)))
+    })
+    const paywall = (errorReason: string) => (_, response) => {
+      const report = encodeHeader({ success: false, transaction: '', network: 'mupib:0', errorReason })
+      response.writeHead(402, { [headerNames.required]: required, [headerNames.response]: report }).end()
+    }
+    const charged = step => (request, response) => pass(request, answer => answer.resume() && step(request, response))
+    return { market, url, steps, paywall, charged, ...(await open(market)) }
+  }
+  const status = (code: number) => (_, response) => response.writeHead(code).end()
+
+  it('is response_gone if the auditor has approved the payment', async () => {
+    const { market, url, steps, paywall, charged, pay } = await start()
+    const lost = charged(status(502))
+    const histories = [
+      ...['payment_refused', 'payment_declined', 'not_charged'].map(reason => [lost, paywall(reason)]),
+      [lost, status(403)],
+      [lost, status(431), status(431)],
+      // The gateway has tried a second till by itself.
+      [charged(paywall('payment_refused'))],
+    ]
+    for (const [at, history] of histories.entries()) {
+      steps.push(...history)
+      await expect(pay(url, { idempotencyKey: `${at}` }), `${at}`).rejects.toMatchObject({ code: 'response_gone' })
+    }
+    expect(await (await pay(url, { idempotencyKey: '0' })).text()).toBe('answer 1')
+    expect(market.charged).toHaveLength(histories.length)
+  })
+
+  it('is payment_pending while a till can still present the payment, and no repeat signs another', async () => {
+    const { market, url, steps, paywall, pay, core } = await start()
+    const refusal = paywall('payment_refused')
+    steps.push(status(502), refusal, refusal, status(404))
+    const { code, fields } = await pay(url).catch(error => error)
+    expect(code).toBe('payment_pending')
+    for (const init of [{}, { idempotencyKey: fields.idempotencyKey }])
+      await expect(pay(url, init)).rejects.toMatchObject({ code: 'payment_pending' })
+    expect(core.balance().pledged).toBe(2)
+    skipTime(61_000)
+    steps.push(refusal)
+    await expect(pay(url, { idempotencyKey: fields.idempotencyKey })).rejects.toMatchObject({ code: 'refused' })
+    expect(market.charged).toEqual([])
   })
 })
 

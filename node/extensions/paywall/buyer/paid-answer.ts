@@ -32,11 +32,15 @@ export function reportOn({ digest }: PaymentEntry, { headers }: Response): Payme
   }
 }
 
-const asksAgain = ({ status, headers }: Response): boolean => status === 402 && headers.has(headerNames.required)
+export const asksAgain = ({ status, headers }: Response): boolean => status === 402 && headers.has(headerNames.required)
 
 /** Returns whether the server reports that an earlier request with this payment has failed, and is not charged. */
 export const isUsedUp = ({ response, report }: PaidAnswer): boolean =>
   report?.errorReason === 'not_charged' && response.status === 402
+
+/** Returns whether a caller would take this answer for a failure that is free of charge. */
+export const looksUncharged = ({ response, report }: PaidAnswer): boolean =>
+  response.status >= 400 && !report?.success && !report?.extra?.responseGone
 
 /** Returns the error for an answer that the paywall has given in place of the handler's response. */
 export function failureOf(answer: PaidAnswer): MupibError | undefined {
@@ -66,8 +70,8 @@ function unchargedError({ entry, report }: PaidAnswer): MupibError {
 export const tokensHint = ({ payment }: PaymentEntry): string =>
   `its tokens come back after ${isoTime(payment.details.deadline)}`
 
-export const pendingError = ({ digest }: PaymentEntry): MupibError =>
-  new MupibError('payment_pending', 'the auditor has not decided the payment yet', { payment: digest })
+export const pendingError = ({ digest }: PaymentEntry, preface = ''): MupibError =>
+  new MupibError('payment_pending', `${preface}the auditor has not decided the payment yet`, { payment: digest })
 
 export const responseGoneError = ({ digest, vendor }: PaymentEntry): MupibError =>
   new MupibError('response_gone', `the call is paid, and ${vendor.name} no longer has its response`, {

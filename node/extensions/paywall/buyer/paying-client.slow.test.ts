@@ -11,6 +11,7 @@ import { dyingAt, kept } from '../../../testing/parties/stores.ts'
 import { eventually, until } from '../../../testing/waiting.ts'
 import { evidenceToJson } from '../../../till/json.ts'
 import { openWallet, publicWallet } from './open-wallet.ts'
+import { keyDigest } from './repeatable-request.ts'
 import { Market, skipTime } from './testing/market.ts'
 
 async function open(market: Market, database?: Database) {
@@ -46,6 +47,31 @@ describe('a paying fetch', () => {
     const { unsealed, ...signed } = evidence
     expect(JSON.stringify(signed)).toContain(sealedItem(unsealed))
     expect(JSON.stringify(signed)).not.toMatch(new RegExp(`blood|${item.slice(-40)}|${unsealed.salt}`))
+  })
+
+  it('stores no URL, drops those of 0.6.0, and still repeats a call that was redirected', async () => {
+    const market = await Market.start({ '/new': 2 })
+    market.handler = ({ url }, response) =>
+      response.writeHead(url.startsWith('/old') ? 302 : 200, { location: '/new?key=secret' }).end(`run ${market.runs}`)
+    const url = `${market.url}/old?key=secret`
+    const first = await open(market)
+    expect(await bodyOf(first.pay(url, { idempotencyKey: 'k' }))).toBe('run 1')
+    const { storedCalls, state } = first.inner
+    const call = storedCalls.keyedCall(keyDigest('k'))
+    expect(JSON.stringify([call, atob(call.header)])).not.toContain('key=')
+
+    const old = { ...call, url: `${market.url}/new?key=secret` }
+    const unanswered = { call: old, fingerprint: call.request, endsAt: 0 }
+    await state.store.write([storedCalls.putKeyedCall(keyDigest('k'), old), storedCalls.putUnansweredCall(unanswered)])
+    await first.wallet.close()
+    const { store } = first.inner.home
+    const isOnDisk = () =>
+      fs.readdirSync(store).some(name => fs.readFileSync(path.join(store, name)).includes('key=secret'))
+    expect(isOnDisk()).toBe(true)
+    const { inner, pay } = await open(market)
+    expect(await inner.storedCalls.unansweredCalls()).toEqual([{ ...unanswered, call }])
+    expect([inner.storedCalls.keyedCall(keyDigest('k')), isOnDisk()]).toEqual([call, false])
+    expect([await bodyOf(pay(url, { idempotencyKey: 'k' })), market.charged]).toEqual(['run 1', [2]])
   })
 
   it('signs nothing beyond its limits, for another network, or after a redirect to another server', async () => {
@@ -164,8 +190,7 @@ describe('pay once (U11)', () => {
       if (header) await bodyOf(fetch(market.url, { headers: { [headerNames.signature]: header } }))
       response.writeHead(402, { [headerNames.required]: terms, [headerNames.response]: report }).end()
     })
-    expect(await codeOf(pay(forgetful, { idempotencyKey: 'k' }))).toBe('payment_required')
-    expect(await codeOf(pay(forgetful, { idempotencyKey: 'k' }))).toBe('response_gone')
+    for (const _ of [1, 2]) expect(await codeOf(pay(forgetful, { idempotencyKey: 'k' }))).toBe('response_gone')
     expect(market.charged).toEqual([2])
   })
 

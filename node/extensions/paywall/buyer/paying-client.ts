@@ -15,15 +15,7 @@ import { checkNeedsNoTab, TabFetch } from '../../tabs/buyer/tab-fetch.ts'
 import type { FullWallet } from '../../wallet.ts'
 import { AbandonedCalls } from './abandoned-calls.ts'
 import type { CallLimits } from './call-payments.ts'
-import {
-  discard,
-  failureOf,
-  isUsedUp,
-  type PaidAnswer,
-  pendingError,
-  reportOn,
-  responseGoneError,
-} from './paid-answer.ts'
+import { discard, failureOf, isUsedUp, type PaidAnswer, reportOn } from './paid-answer.ts'
 import { sendPayment } from './payment-sender.ts'
 import { RepeatableRequest, type RequestOptions } from './repeatable-request.ts'
 import type { KeyedCall } from './stored-calls.ts'
@@ -43,9 +35,6 @@ export interface Fetched {
   /** Set in place of `entry` if a tab has paid. */
   readonly call?: BuyerCall
 }
-
-/** After these errors, the server has no response for a payment, and never will have. */
-const finalCodes: readonly unknown[] = ['response_gone', 'payment_declined', 'refused']
 
 export class PayingClient {
   readonly #wallet: FullWallet
@@ -70,7 +59,8 @@ export class PayingClient {
     if (key === undefined) return (await this.#takeOver(request)) ?? this.#payAnew(request, limits)
     const once = async (): Promise<Fetched> => {
       const earlier = this.#wallet.storedCalls.keyedCall(key)
-      const fetched = (earlier && (await this.#repeat(request, earlier))) ?? (await this.#payAnew(request, limits))
+      const repeated = earlier && (await this.#repeat(request, earlier))
+      const fetched = repeated ?? (await this.#onTabs.withKey(request, () => this.#payAnew(request, limits)))
       // A free failure leaves no response that could leak, and its retry may bring new credentials.
       if (isFreeFailure(fetched)) await this.#bind(key, undefined)
       return fetched
@@ -123,7 +113,7 @@ export class PayingClient {
     const url = request.urlToPay(response, limits.allowsPlainHttp)
     request.signal?.throwIfAborted()
     request.attempt?.store()
-    const paid = { url, request: request.digest }
+    const paid = { url: request.origin, request: request.digest }
     const { key, fingerprint } = request
     const extensions = withIdentifier(demand.extensions, request.identifier)
     const { entry, header } = await this.#wallet.calls.sign({ ...demand, ...(extensions && { extensions }) }, limits, {
@@ -134,7 +124,9 @@ export class PayingClient {
     const call = { ...paid, entry: entry.number, header }
     // The receipt's write also marks the call as answered, which saves a write of its own.
     const drops = key === undefined ? [this.#wallet.storedCalls.deleteUnansweredCall(call.entry)] : undefined
-    const sent = await this.#abandoned.watch(request, call, () => sendPayment(this.#wallet, request, call, drops))
+    const sent = await this.#abandoned.watch(request, call, () =>
+      sendPayment(this.#wallet, request, call, { url, withReceipt: drops }),
+    )
     if (drops && !sent.entry.receipt) await this.#abandoned.forget(call)
     return resultOf(sent)
   }
@@ -147,7 +139,7 @@ export class PayingClient {
     const call = await this.#abandoned.take(request)
     if (!call) return undefined
     const repeat = () =>
-      this.#repeat(request, call).catch(error => (finalCodes.includes(error?.code) ? undefined : Promise.reject(error)))
+      this.#repeat(request, call).catch(error => (error?.code === 'response_gone' ? undefined : Promise.reject(error)))
     const fetched = await this.#abandoned.watch(request, call, repeat)
     await this.#abandoned.forget(call)
     return fetched
@@ -167,22 +159,11 @@ export class PayingClient {
         hint: 'repeat a call with its own headers, and give each user keys of their own',
       })
     if (request.key && !call.fingerprint) await this.#bind(request.key, request.fingerprint)
-    const answer = await sendPayment(this.#wallet, request, call)
-    if (isUsedUp(answer)) return this.#confirmUncharged(answer)
+    const answer = await sendPayment(this.#wallet, request, call, { isRepeat: true })
+    if (isUsedUp(answer) || answer.entry.state === 'declined') return void (await discard(answer.response))
     // The caller has come back with the key from an error, so a later request without a key is a new call.
     if (request.key !== undefined) await this.#abandoned.forget(call)
     return { ...(await resultOf(answer)), isRepeat: true }
-  }
-
-  /**
-   * Throws unless the auditor agrees that a payment was not charged. A server whose store was set back may have
-   * presented it without knowing.
-   */
-  async #confirmUncharged(answer: PaidAnswer): Promise<undefined> {
-    await discard(answer.response)
-    const { entry, problem } = await this.#wallet.calls.inquire(answer.entry)
-    if (entry.state === 'declined' || problem?.code === 'too_early') return undefined
-    throw problem ?? (entry.state === 'open' ? pendingError(entry) : responseGoneError(entry))
   }
 }
 

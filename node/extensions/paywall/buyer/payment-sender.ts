@@ -1,5 +1,5 @@
 // Sends a request with its payment until the server reports what became of that payment. While the result is unknown,
-// the wallet repeats the same header and signs nothing new (U11).
+// the wallet repeats the same header and signs nothing new, and only the auditor can say that the call is not charged (U11).
 import { randomUUID } from 'node:crypto'
 import { MupibError } from '../../../../proto/errors.ts'
 import { shortHeaderBytes } from '../../../../proto/x402/payload.ts'
@@ -8,7 +8,17 @@ import type { WriteOp } from '../../../platform/storage/database.ts'
 import type { PaymentEntry } from '../../../wallet/entries.ts'
 import { isPaid } from '../../../wallet/rules.ts'
 import type { FullWallet } from '../../wallet.ts'
-import { discard, isUsedUp, type PaidAnswer, pendingError, reportOn, tokensHint } from './paid-answer.ts'
+import {
+  asksAgain,
+  discard,
+  isUsedUp,
+  looksUncharged,
+  type PaidAnswer,
+  pendingError,
+  reportOn,
+  responseGoneError,
+  tokensHint,
+} from './paid-answer.ts'
 import { keyDigest, type RepeatableRequest } from './repeatable-request.ts'
 import type { KeyedCall } from './stored-calls.ts'
 
@@ -22,30 +32,44 @@ const isTransient = (status: number): boolean => status === 429 || status >= 500
 const mayRefuseHeader = (status: number, { header }: KeyedCall): boolean =>
   status === 431 || (status === 400 && header.length > shortHeaderBytes)
 
-/** Throws `unreachable`, `payment_pending`, `header_too_large`, or the signal's reason. */
+interface Sending {
+  /** An earlier call has sent this payment, and may have been charged. */
+  readonly isRepeat?: boolean
+  /** Where a new payment goes, if a redirect has led away from the request's URL. */
+  readonly url?: string
+  /** Rows to write together with the receipt. */
+  readonly withReceipt?: readonly WriteOp[] | undefined
+}
+
+/** Throws `unreachable`, `payment_pending`, `response_gone`, `header_too_large`, or the signal's reason. */
 export async function sendPayment(
   wallet: FullWallet,
   request: RepeatableRequest,
   call: KeyedCall,
-  withReceipt?: readonly WriteOp[],
+  sending: Sending = {},
 ): Promise<PaidAnswer> {
   const backoff = createBackoff({ firstMs: 250, capMs: 2_000 })
   // The first error response without a report. A gateway may have made it, or a handler behind the middleware of the x402
   // packages, which adds no header to a failure. Only a repeat can tell.
   let doubtful: Response | undefined
+  let isInDoubt = sending.isRepeat === true
   let failures = 0
   let refusals = 0
   const countFailure = async (error: MupibError): Promise<undefined> => {
     if (error?.code !== 'unreachable') throw error
+    isInDoubt = true
     if (++failures === attemptsMax) throw await undecided(wallet, request, call, error)
   }
+  const confirmed = (answer: PaidAnswer): Promise<PaidAnswer> =>
+    confirmFailure(wallet, request, call, answer, isInDoubt)
   try {
     for (; ; await backoff.pause(request.signal ?? new AbortController().signal)) {
-      const answer = await sendOnce(wallet, request, call, withReceipt).catch(countFailure)
+      const answer = await sendOnce(wallet, request, call, sending).catch(countFailure)
       if (!answer) continue
       const { response, report, entry } = answer
       const { status } = response
       if (report?.errorReason === 'settlement_pending') {
+        isInDoubt = true
         await discard(response)
         if (Date.now() > entry.payment.details.deadline)
           throw await undecided(wallet, request, call, pendingError(entry))
@@ -53,13 +77,13 @@ export async function sendPayment(
         if (doubtful) await discard(response)
         doubtful ??= response
         if (isTransient(status)) await countFailure(noReportError(request, status))
-        else if (++refusals === 2) throw headerError(request, call, answer)
-      } else if (doubtful && isUsedUp(answer) && !isPaid(entry.state)) {
-        const first = { response: doubtful, entry, report: undefined }
+        else if (++refusals === 2) throw headerError(request, call, await confirmed(answer))
+      } else if (doubtful && isUsedUp(answer)) {
+        const first = { ...(await confirmed(answer)), response: doubtful, report: undefined }
         // The caller gets the first response, so the repeat's is the one to discard.
         doubtful = response
         return first
-      } else return answer
+      } else return await confirmed(answer)
     }
   } finally {
     await discard(doubtful)
@@ -71,11 +95,11 @@ async function sendOnce(
   wallet: FullWallet,
   request: RepeatableRequest,
   call: KeyedCall,
-  withReceipt?: readonly WriteOp[],
+  { isRepeat, url = request.url, withReceipt }: Sending,
 ): Promise<PaidAnswer> {
   const { state, calls } = wallet
   wallet.checkOpen()
-  const response = await request.sendPaid(call.url, call.header)
+  const response = await (isRepeat ? request.sendPaidAgain(call.header) : request.sendPaid(url, call.header))
   wallet.checkOpen()
   await state.written()
   const stored = state.entry(call.entry) as PaymentEntry
@@ -85,6 +109,33 @@ async function sendOnce(
   // A caller that has aborted during those writes could no longer read the body.
   request.signal?.throwIfAborted()
   return { response, report, entry }
+}
+
+/**
+ * Returns the answer, unless it is a failure that the auditor does not confirm as free. A gateway, another till or one
+ * whose store was set back knows nothing of an earlier attempt. Throws `response_gone`, `payment_pending`.
+ */
+async function confirmFailure(
+  wallet: FullWallet,
+  request: RepeatableRequest,
+  call: KeyedCall,
+  answer: PaidAnswer,
+  isInDoubt: boolean,
+): Promise<PaidAnswer> {
+  const { response, report } = answer
+  // Even the wallet's first attempt may be a repeat, because a gateway can try another till by itself.
+  const isRefusal = asksAgain(response) && report?.extra?.reason !== 'auditor_down'
+  if (!looksUncharged(answer) || !(isInDoubt || isRefusal)) return answer
+  const { entry, problem } = await wallet.calls.inquire(answer.entry)
+  // A till can present a payment until its deadline, unless the one that has taken it promises not to.
+  const isWaived = report?.errorReason === 'not_charged' && problem?.code === 'too_early'
+  const isUnseen = entry.state === 'open' && !entry.authorization
+  if (entry.state === 'declined' || (isUnseen && (isWaived || !isInDoubt))) return { ...answer, entry }
+  await discard(response)
+  if (isPaid(entry.state)) throw responseGoneError(entry)
+  const why = report?.extra?.reason ? ` (${report.extra.reason.slice(0, 64)})` : ''
+  const preface = `${request.origin} answers ${response.status}${why} to a repeat, and `
+  throw await undecided(wallet, request, call, pendingError(entry, preface))
 }
 
 /**

@@ -5,6 +5,8 @@ import { MupibError } from '../../../../proto/errors.ts'
 import { headerNames } from '../../../../proto/x402/headers.ts'
 import { itemOf } from '../../../../proto/x402/item.ts'
 import { tlsHint } from '../../../platform/http/exchange.ts'
+import { isThisMachine } from '../../../platform/http/this-machine.ts'
+import { discard } from './paid-answer.ts'
 import { patientFetch } from './patient-fetch.ts'
 import type { PaidRequestInit } from './public-types.ts'
 
@@ -39,9 +41,6 @@ function fixBoundary(headers: Headers, body: Buffer): void {
   for (const at of places) body.write(fixed, at)
   headers.set('content-type', type.replace(random, fixed))
 }
-
-/** `URL` has brought every spelling of these addresses into one form. */
-const isLoopback = ({ hostname }: URL): boolean => /^(localhost|127(\.\d+){3}|\[::1\])$/.test(hostname)
 
 /** Gives the call of a command an idempotency key, which the command's repeat finds again. */
 interface CallAttempt {
@@ -114,6 +113,10 @@ export class RepeatableRequest {
     return this.#init.method
   }
 
+  get #isReadOnly(): boolean {
+    return this.method === 'GET' || this.method === 'HEAD'
+  }
+
   /** The item that a paywall computes for this request, unless a proxy rewrites its URL. */
   get item(): string {
     const { origin, pathname: path, search } = this.#parsed
@@ -152,6 +155,18 @@ export class RepeatableRequest {
     return this.#fetch(url, { ...this.#init, headers, redirect: 'manual' })
   }
 
+  /** Sends the payment of an earlier call. The wallet stores no URL, so it follows that call's free redirects once more. */
+  async sendPaidAgain(header: string): Promise<Response> {
+    const response = await this.sendPaid(this.url, header)
+    const { status, headers } = response
+    if (status < 300 || status >= 400 || headers.has(headerNames.response) || !this.#isReadOnly) return response
+    const followed = await this.send()
+    await discard(followed)
+    if (!followed.redirected || new URL(followed.url).origin !== this.origin) return response
+    await discard(response)
+    return this.sendPaid(followed.url, header)
+  }
+
   async #fetch(url: string, init: RequestInit): Promise<Response> {
     try {
       return await patientFetch(url, init)
@@ -170,11 +185,11 @@ export class RepeatableRequest {
   urlToPay(answer: Response | undefined, allowsPlainHttp: boolean): string {
     const url = answer?.redirected ? new URL(answer.url) : this.#parsed
     // A redirect may have changed the method, and the request's own headers are not meant for another server.
-    if (answer?.redirected && (url.origin !== this.origin || !['GET', 'HEAD'].includes(this.#init.method)))
+    if (answer?.redirected && (url.origin !== this.origin || !this.#isReadOnly))
       throw new MupibError('refused', `the request was redirected to ${url.href}, which asks for a payment`, {
         hint: 'call that URL if you want to pay there',
       })
-    if (url.protocol === 'http:' && !isLoopback(url) && !allowsPlainHttp)
+    if (url.protocol === 'http:' && !isThisMachine(url) && !allowsPlainHttp)
       throw new MupibError('refused', `${url.origin} asks for a payment without TLS`, {
         hint: 'use https; in a network that you trust, set allowPlainHttp (--allow-plain-http)',
       })

@@ -2,6 +2,7 @@
 // U11 An idempotency key has one payment. It gets another only if the auditor has rejected the first, or if the server
 //    says that it will never present the first and the auditor has not seen it. A request without a key gets the payment
 //    of an equal one whose caller has just given up or died, unless that payment brings no response.
+//    Once an attempt's outcome is unknown, the wallet reports a failure as free only on these same conditions.
 
 import type { Digest } from '../../../../proto/crypto/hash.ts'
 import { codec, column, packed, table } from '../../../party/table.ts'
@@ -14,7 +15,7 @@ export interface KeyedCall {
   readonly request: string
   /** The number of its newest payment in the journal. */
   readonly entry: number
-  /** Where the payment was sent. After a redirect, this is not the URL that the caller has named. */
+  /** Only the server's origin, because a URL may hold a secret. A browser's wallet keeps the page's URL, to link to it. */
   readonly url: string
   /** The header with the payment, as it was sent. */
   readonly header: string
@@ -31,7 +32,7 @@ export interface UnansweredCall {
   readonly endsAt: number
 }
 
-const tables = {
+export const callTables = {
   /** Digest of an idempotency key → its call. */
   keyedCalls: table(0x6a, [column.hex(32)], packed(codec.json<KeyedCall>())),
   /** The number of a payment → its call, until the caller has the response. */
@@ -39,7 +40,7 @@ const tables = {
 }
 
 /** The rows of idempotency keys, which a wallet keeps for good. */
-export const keyedCallsRange: KeyRange = tables.keyedCalls.range()
+export const keyedCallsRange: KeyRange = callTables.keyedCalls.range()
 
 export class StoredCalls {
   readonly #database: Database
@@ -49,28 +50,28 @@ export class StoredCalls {
   }
 
   putKeyedCall(key: Digest, call: KeyedCall): WriteOp {
-    return tables.keyedCalls.put([key], call)
+    return callTables.keyedCalls.put([key], call)
   }
 
   /** Lets a browser read a key's call with `keyedCall`. */
   async loadKeyedCall(key: Digest): Promise<void> {
-    await this.#database.load?.(tables.keyedCalls.range({ under: [key] }))
+    await this.#database.load?.(callTables.keyedCalls.range({ under: [key] }))
   }
 
   keyedCall(key: Digest): KeyedCall | undefined {
-    return tables.keyedCalls.get(this.#database, [key])
+    return callTables.keyedCalls.get(this.#database, [key])
   }
 
   putUnansweredCall(unanswered: UnansweredCall): WriteOp {
-    return tables.unansweredCalls.put([unanswered.call.entry], unanswered)
+    return callTables.unansweredCalls.put([unanswered.call.entry], unanswered)
   }
 
   async unansweredCalls(): Promise<UnansweredCall[]> {
-    return (await tables.unansweredCalls.list(this.#database)).map(({ value }) => value)
+    return (await callTables.unansweredCalls.list(this.#database)).map(({ value }) => value)
   }
 
   deleteUnansweredCall(entry: number): WriteOp {
-    return tables.unansweredCalls.delete([entry])
+    return callTables.unansweredCalls.delete([entry])
   }
 
   /** Never rejects. If the row stays, an equal request may get this call's response once more. */

@@ -1,9 +1,12 @@
-// Retries on a tab without an idempotency key (TC7).
+// Retries on a tab after a lost response (TC7).
+import { readFileSync } from 'node:fs'
 import { request as send } from 'node:http'
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
+import { run } from '../../../../cli/testing/in-process.ts'
 import { encodeHeader, headerNames } from '../../../../proto/x402/headers.ts'
 import { until } from '../../../testing/waiting.ts'
 import { publicWallet } from '../../paywall/buyer/open-wallet.ts'
+import { paywall } from '../../paywall/seller/paywall.ts'
 import { paymentOf } from '../../paywall/seller/testing/shop.ts'
 import { Bar, startWorld } from './testing/bar.ts'
 
@@ -127,6 +130,53 @@ it('a retry that the budget refuses leaves the paid response to the next one', a
   const within = amount => bar.fetch({ budget: { amount, per: 'day' } })('/ask', post)
   line.losses = [drop]
   await expect(within(30)).rejects.toMatchObject({ code: 'unreachable' })
-  await expect(within(30)).rejects.toMatchObject({ code: 'over_budget' })
+  await expect(within(30)).rejects.toMatchObject({ code: 'unreachable', cause: { code: 'over_budget' } })
   expect([await textOf(within(100)), await paidBy(bar)]).toEqual(['200 answer 1\n', 20])
+})
+
+it.each([{}, { 'idempotency-key': 'k' }])(
+  'a seller that refuses the retry with %j makes no call free',
+  async headers => {
+    const { bar, line, pay } = await start(20)
+    const usual = bar.front
+    const refusing = (_, response) => response.writeHead(404).end('{"error":{"code":"not_found","message":"no tabs"}}')
+    line.losses = [response => Object.assign(bar, { front: refusing }) && drop(response)]
+    await expect(pay('/ask', { ...post, headers })).rejects.toMatchObject({ code: 'unreachable' })
+    // Only the tab's address refuses now, and the budget lets no further call begin.
+    bar.front = (request, response, pass) => (request.url === '/ask' ? pass() : refusing(request, response))
+    const retry = bar.fetch({ budget: { amount: 30, per: 'day' } })('/ask', { ...post, headers })
+    await expect(retry).rejects.toMatchObject({ code: 'unreachable' })
+    bar.front = usual
+    expect([await textOf(pay('/ask', { ...post, headers })), await paidBy(bar)]).toEqual(['200 answer 1\n', 20])
+  },
+)
+
+it('tokens do not pay again for a charged call if its seller has stopped taking tabs', async () => {
+  const { bar, line } = await start(20)
+  const pay = bar.fetch({ topUp: 20 })
+  line.losses = [drop]
+  await expect(pay('/ask', post)).rejects.toMatchObject({ code: 'unreachable' })
+  bar.wall = paywall(bar.till, bar.prices)
+  await expect(pay('/ask', post)).rejects.toMatchObject({ code: 'response_gone' })
+  expect([bar.runs, await paidBy(bar)]).toEqual([1, 20])
+})
+
+it('mupib fetch pays once if a gateway fails in place of the response, and then of the repeat', async () => {
+  const { bar, line } = await start(20)
+  const { dir } = bar.core.home
+  const file = `${dir}/output`
+  const fetch = async () => {
+    await run('fetch', `${bar.url}/ask`, '--dir', dir, '--max-price', '20', '--tab', '100', '--quiet', '-o', file)
+    return readFileSync(file, 'utf8')
+  }
+  await bar.restartBuyer(async () => {
+    line.losses = [1, 2].map(() => response => response.writeHead(502).end('lost'))
+    expect([await fetch(), await fetch()]).toEqual(['lost', 'lost'])
+    const usual = bar.front
+    bar.front = (_, response) => response.writeHead(403).end('refused')
+    expect(await fetch()).toBe('refused')
+    bar.front = usual
+    expect([await fetch(), await fetch()]).toEqual(['answer 1\n', 'answer 2\n'])
+  })
+  expect(await paidBy(bar)).toBe(40)
 })

@@ -83,12 +83,27 @@ export class TabFetch {
 
   /** Throws if only a tab could pay and none can, and `unreachable` for a call that may be charged. */
   async fetch(request: RepeatableRequest, limits: TabLimits, allowsPlainHttp: boolean): Promise<TabFetched> {
-    const lost = this.#lost.take(request)
-    if (!lost) return this.#fetch(request, limits, allowsPlainHttp)
+    const fetch = (paid?: BuyerCall): Promise<TabFetched> => this.#fetch(request, limits, allowsPlainHttp, paid)
+    const lost = request.key === undefined && this.#lost.take(request)
+    if (!lost) return fetch()
     const signal = request.signal ?? new AbortController().signal
-    const isCharged = await this.#lost.watch(request, lost, () => unlessAborted(signal, lost.isCharged()))
-    if (!isCharged) return this.#fetch(request, limits, allowsPlainHttp)
-    return this.#lost.watch(request, lost, () => this.#fetch(request, limits, allowsPlainHttp, lost), isCharged)
+    const isCharged = await this.#asRetry(request, lost, () => unlessAborted(signal, lost.isCharged()))
+    return isCharged ? this.#asRetry(request, lost, () => fetch(lost)) : fetch()
+  }
+
+  /** Runs `pay` for a request with a key. The seller remembers the key, so tokens may also pay for the retry of a lost call. */
+  withKey<T>(request: RepeatableRequest, pay: () => Promise<T>): Promise<T> {
+    const lost = this.#lost.take(request)
+    return lost && lost.charged !== 0n ? this.#asRetry(request, lost, pay) : pay()
+  }
+
+  /** A refusal of a retry says nothing about the lost call, so the caller must not take that call to be free. */
+  #asRetry<T>(request: RepeatableRequest, lost: BuyerCall, work: () => Promise<T>): Promise<T> {
+    const fail = (error: unknown): never => {
+      if (!(error instanceof MupibError) || mayBeChargedAfter(error)) throw error
+      throw mayBeCharged(lost, `a response was lost, and its retry has failed: ${error.message}`, error)
+    }
+    return this.#lost.watch(request, lost, () => work().catch(fail))
   }
 
   /** With `paid`, asks for the response of that call, and lets nothing pay again. */
@@ -148,6 +163,11 @@ export class TabFetch {
     const terms = required === null ? undefined : readTabTerms(required, network)
     if (!terms) {
       this.#forget(request)
+      if (paid && response.status === 402) {
+        await discard(response)
+        const message = `the call is paid, and ${request.origin} no longer takes the tab that could fetch its response`
+        throw new MupibError('response_gone', message, { payment: paid.name })
+      }
       if (paid && response.status >= 400) this.#lost.keep(request, paid)
       return { response }
     }
@@ -247,22 +267,27 @@ const mayBeCharged = (call: BuyerCall, message: string, cause?: unknown): MupibE
     cause,
   })
 
+const mayBeChargedAfter = ({ code }: MupibError): boolean =>
+  isOutcomeUnknown(code) || code === 'payment_pending' || code === 'response_gone'
+
+/** Attempts of one call have the same name. */
+const nameOf = ({ key, fingerprint }: RepeatableRequest): string => `${key} ${fingerprint}`
+
 /**
- * The calls on tabs without an idempotency key whose callers have got no status line from the paywall. An SDK that
+ * The calls on tabs whose callers have got no status line from the paywall. An SDK that
  * times out sends such a request again, and should not pay twice (TC7). Unlike `AbandonedCalls`, they are only in
  * memory, because a call on a tab writes nothing.
  */
 class LostCalls {
   /** Oldest first. */
-  readonly #calls = new Map<BuyerCall, { readonly fingerprint: string; readonly endsAt: number }>()
+  readonly #calls = new Map<BuyerCall, { readonly name: string; readonly endsAt: number }>()
 
   keep(request: RepeatableRequest, call: BuyerCall): void {
-    if (request.key === undefined)
-      this.#calls.set(call, { fingerprint: request.fingerprint, endsAt: Date.now() + keptMs })
+    this.#calls.set(call, { name: nameOf(request), endsAt: Date.now() + keptMs })
   }
 
-  /** Runs `send`, and keeps the call if its caller aborts it, or if no answer comes. A call that is charged is kept after any failure. */
-  async watch<T>(request: RepeatableRequest, call: BuyerCall, send: () => Promise<T>, isCharged = false): Promise<T> {
+  /** Runs `send`, and keeps the call if its caller aborts it, or if no answer comes. */
+  async watch<T>(request: RepeatableRequest, call: BuyerCall, send: () => Promise<T>): Promise<T> {
     const { signal } = request
     const keep = (): void => this.keep(request, call)
     // A caller may retry right after its abort, before `send` has failed.
@@ -271,7 +296,7 @@ class LostCalls {
     try {
       return await send()
     } catch (error) {
-      if (!signal?.aborted && (isCharged || isOutcomeUnknown(toMupibError(error).code))) keep()
+      if (!signal?.aborted && isOutcomeUnknown(toMupibError(error).code)) keep()
       throw error
     } finally {
       signal?.removeEventListener('abort', keep)
@@ -280,9 +305,9 @@ class LostCalls {
 
   /** Hands out the oldest call that an equal request has lost. Only one request gets it. */
   take(request: RepeatableRequest): BuyerCall | undefined {
-    for (const [call, { fingerprint, endsAt }] of this.#calls) {
+    for (const [call, { name, endsAt }] of this.#calls) {
       if (Date.now() > endsAt) this.#calls.delete(call)
-      else if (request.key === undefined && fingerprint === request.fingerprint && this.#calls.delete(call)) return call
+      else if (name === nameOf(request) && this.#calls.delete(call)) return call
     }
     return undefined
   }
