@@ -31,8 +31,7 @@ export class FullWallet extends WalletCore {
   static override async open(options: WalletOptions): Promise<FullWallet> {
     const opened = await openWalletStore(options, [oldSpendingRange(), keyedCallsRange])
     const { store } = opened.state
-    // Only a browser brings a store of its own, and its wallet links to the pages that it has bought.
-    if (!options.database) await dropStoredUrls(store.database).catch(error => abandon(error, opened.news, store))
+    await dropStoredUrls(store.database).catch(error => abandon(error, opened.news, store))
     return new FullWallet(opened)
   }
 

@@ -10,6 +10,9 @@ export function noteCurrency(): void {}
 /** The page renews its certificate before each action. */
 export async function renewAt(): Promise<void> {}
 
+/** The page keeps the URLs of the pages that it has bought, to link to them. */
+export async function dropStoredUrls(): Promise<void> {}
+
 export function openLevelDatabase(): never {
   throw new MupibError('bug', 'a wallet in a browser is opened with its store')
 }
