@@ -1,6 +1,6 @@
 // I1: no two honest nodes finalize different blocks at a height, and none goes back on what it finalized.
 import type { Digest } from '../../proto/crypto/hash.ts'
-import type { Invariant } from './invariant.ts'
+import { type Invariant, nameAt } from './invariant.ts'
 
 export function createAgreement(): Invariant {
   const byHeight = new Map<number, { readonly digest: Digest; readonly node: number }>()
@@ -16,7 +16,7 @@ export function createAgreement(): Invariant {
         if (parent && parent.digest !== header.parent)
           return `height ${header.height} does not continue the final chain`
       } else if (first.digest !== digest) {
-        return `height ${header.height}: n${first.node} finalized ${first.digest.slice(0, 8)}, n${observation.node} ${digest.slice(0, 8)}`
+        return `height ${header.height}: ${nameAt(first.node)} finalized ${first.digest.slice(0, 8)}, ${nameAt(observation.node)} ${digest.slice(0, 8)}`
       }
       return undefined
     },

@@ -3,7 +3,7 @@
 // I3 for the end of an epoch: what a quorum has finalized and validators discard holds no record.
 import type { Digest } from '../../proto/crypto/hash.ts'
 import { epochOfView } from '../../proto/views.ts'
-import type { Invariant } from './invariant.ts'
+import { type Invariant, nameAt } from './invariant.ts'
 
 /** A charter that a schedule has submitted. */
 export interface Submitted {
@@ -23,9 +23,10 @@ export function createEpochs(charters: ReadonlyMap<Digest, Submitted>): Invarian
       const { node, final, certificate } = observation
       const { height, view, parent } = final.block.header
       const epoch = after.get(parent) ?? epochOfView(view)
-      if (epochOfView(view) !== epoch) return `n${node} has a block of epoch ${epochOfView(view)} in epoch ${epoch}`
+      if (epochOfView(view) !== epoch)
+        return `${nameAt(node)} has a block of epoch ${epochOfView(view)} in epoch ${epoch}`
       if (certificate && epochOfView(certificate.view) < epoch)
-        return `n${node} proves height ${height} by validators that had retired`
+        return `${nameAt(node)} proves height ${height} by validators that had retired`
       const held = final.block.records.flatMap(record => charters.get(record) ?? [])
       after.set(final.block.digest, epoch + held.length)
       if (held.length === 0) return undefined
@@ -39,6 +40,6 @@ export const createClosings = (): Invariant => ({
   name: 'I3',
   observe: observation =>
     observation.type === 'discards' && observation.closing.some(({ block }) => block.records.length > 0)
-      ? `n${observation.node} discards records that a quorum has finalized`
+      ? `${nameAt(observation.node)} discards records that a quorum has finalized`
       : undefined,
 })

@@ -28,6 +28,9 @@ export type Observed =
 /** What was observed, of whom and when: `at` is virtual time in milliseconds. */
 export type Observation = { readonly at: number; readonly node: number } & Observed
 
+/** Returns what people call the node at this position: v1 is the first. */
+export const nameAt = (position: number): string => `v${position + 1}`
+
 /** A rule that was broken. */
 export interface Violation {
   readonly invariant: string

@@ -4,7 +4,7 @@
 import type { Vote } from '../../proto/chain.ts'
 import type { Digest } from '../../proto/crypto/hash.ts'
 import type { CoreEvent } from '../types.ts'
-import type { Invariant } from './invariant.ts'
+import { type Invariant, nameAt } from './invariant.ts'
 
 interface Signed {
   notarize?: Vote
@@ -36,10 +36,10 @@ export function createVotes(): Invariant {
     const lost = lostUpTo.get(node)
     if (event.type === 'suspended') {
       suspended.add(node)
-      if (lost === undefined) return `n${node} lost votes of view ${event.view} from a store that nobody touched`
+      if (lost === undefined) return `${nameAt(node)} lost votes of view ${event.view} from a store that nobody touched`
     }
     if (event.type === 'maySign' && suspended.has(node) && event.fromView <= lost!)
-      return `n${node} may sign from view ${event.fromView} on, but its lost store had signed in view ${lost}`
+      return `${nameAt(node)} may sign from view ${event.fromView} on, but its lost store had signed in view ${lost}`
     return undefined
   }
   return {
@@ -51,15 +51,16 @@ export function createVotes(): Invariant {
         const signed = signedBy(node, vote.view)
         const conflict = conflictOf(signed, vote)
         signed[vote.kind] ??= vote
-        return conflict && `n${node} in view ${vote.view}: ${conflict}`
+        return conflict && `${nameAt(node)} in view ${vote.view}: ${conflict}`
       }
       if (observation.type === 'proposes') {
         const { digest, header } = observation.proposal.block
         const signed = signedBy(node, header.view)
         signed.proposed ??= digest
-        return signed.proposed === digest ? undefined : `n${node} in view ${header.view}: two proposals`
+        return signed.proposed === digest ? undefined : `${nameAt(node)} in view ${header.view}: two proposals`
       }
-      if (observation.type === 'accuses') return `n${node} holds evidence against honest n${observation.validator}`
+      if (observation.type === 'accuses')
+        return `${nameAt(node)} holds evidence against honest ${nameAt(observation.validator)}`
       if (observation.type === 'forgets') lostUpTo.set(node, Math.max(0, ...(nodes.get(node)?.keys() ?? [])))
       return observation.type === 'reports' ? faultOf(node, observation.event) : undefined
     },

@@ -47,7 +47,7 @@ test('a variant that leaves the proof and breaks no rule gets a note, and passes
   const found = await run('search', 'consensus', '--quiet', '--variant', variant, '--seeds', '3-4')
   expect([found.exitCode, JSON.parse(found.output)]).toMatchObject([
     0,
-    { failures: [], leftProof: expect.stringMatching(/^in seed 3, n\d signs nullify in view \d+ against rule 6a/) },
+    { failures: [], leftProof: expect.stringMatching(/^in seed 3, v\d signs nullify in view \d+ against rule 6a/) },
   ])
 })
 

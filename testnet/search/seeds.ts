@@ -5,6 +5,7 @@ import { bundle } from '../../cli/own-code/bundle.ts'
 import { blaming, madeBy } from '../../cli/own-code/load.ts'
 import { isAdversaryName } from '../../consensus/adversaries/index.ts'
 import type { Wrap } from '../../consensus/adversaries/wrap.ts'
+import { nameAt } from '../../consensus/invariants/invariant.ts'
 import { Random } from '../../consensus/random.ts'
 import { readJson } from '../../node/platform/runtime/files.ts'
 import { MupibError } from '../../proto/errors.ts'
@@ -148,11 +149,11 @@ export async function play(seed: number, scenario: Scenario, bug?: string, print
   const { runSchedule } = await loadConsensus(bug)
   const result = await runSchedule(seed, scenario, print, await ownAdversaries(scenario))
   const { height, view, recoveryMs, boundMs } = result
-  const liars = Object.entries(scenario.byzantine).map(([node, name]) => `v${node} ${name}`)
-  const lists = scenario.changes?.steps.map(({ validators }) => `then v${validators.join(' v')}`) ?? []
+  const liars = Object.entries(scenario.byzantine).map(([node, name]) => `${nameAt(Number(node))} ${name}`)
+  const lists = scenario.changes?.steps.map(({ validators }) => `then ${validators.map(nameAt).join(' ')}`) ?? []
   const who = [
     counted(scenario.validators, 'validator'),
-    ...(scenario.graph ? [`links ${scenario.graph.links.map(link => link.join('-')).join(' ')}`] : []),
+    ...(scenario.graph ? [`links ${scenario.graph.links.map(link => link.map(nameAt).join('-')).join(' ')}`] : []),
     ...lists,
     ...liars,
     ...scenario.faults.map(({ type }) => type),

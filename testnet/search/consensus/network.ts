@@ -85,6 +85,7 @@ function newGenesis(validators: number, timing: Timing, settings: Settings): Gen
     authority: { publicKey: keyOf('authority').publicKey, fingerprint: sha256Hex(root) },
     roots: [root],
     ...(isGoverned && { governance }),
+    // People see `nameAt`. These names count from 0, and other ones would change the hash of genesis and so every schedule.
     validators: Array.from({ length: validators }, (_, index) => ({
       name: `v${index}`,
       publicKey: keyOf(`v${index}`).publicKey,

@@ -145,6 +145,16 @@ test('a seed gives one trace, on every machine, whether it is printed or not', a
   expect(now, renewal).toEqual(traces)
 })
 
+test('trace, summary and violations call the validators v1 to v4, as experiments do', async () => {
+  const lines: string[] = []
+  const drawn = drawScenario(1, { validators: 4, byzantine: 0 })
+  const { text } = await play(1, { ...drawn, byzantine: { 0: 'silent' } }, undefined, line => lines.push(line))
+  expect(text).toContain('v1 silent')
+  const { violations } = await run(5, { twins: 2 })
+  const names = [...lines, violations[0]!.text].join('\n').match(/\b[nv]\d+\b/g)
+  expect(new Set(names)).toEqual(new Set(['v1', 'v2', 'v3', 'v4']))
+})
+
 describe('what is drawn', () => {
   const drawn = seedsFrom(1, 300).map(seed => drawScenario(seed))
 

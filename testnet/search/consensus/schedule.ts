@@ -14,7 +14,7 @@
 import { isAdversaryName } from '../../../consensus/adversaries/index.ts'
 import { createAgreement } from '../../../consensus/invariants/agreement.ts'
 import { createClosings, createEpochs } from '../../../consensus/invariants/epochs.ts'
-import type { Invariant, Observed, Violation } from '../../../consensus/invariants/invariant.ts'
+import { type Invariant, nameAt, type Observed, type Violation } from '../../../consensus/invariants/invariant.ts'
 import { createOutcomes } from '../../../consensus/invariants/outcomes.ts'
 import { createValidity } from '../../../consensus/invariants/validity.ts'
 import { createVotes } from '../../../consensus/invariants/votes.ts'
@@ -82,7 +82,7 @@ class Schedule implements World {
   readonly genesis: Genesis
   readonly validators: readonly Validator[]
   readonly links: Links
-  readonly model = new Conformance((node, text) => this.#leaveModel(`n${node} ${text}`))
+  readonly model = new Conformance((node, text) => this.#leaveModel(`${nameAt(node)} ${text}`))
   readonly #seed: number
   readonly #scenario: Scenario
   readonly #print: Print | undefined
@@ -135,7 +135,7 @@ class Schedule implements World {
   #injectedAt(node: number, conspiracy: WeakMap<object, 0 | 1>, own: OwnAdversaries): InjectedMachineFor | undefined {
     const { byzantine, variant: file } = this.#scenario
     const load = (kind: string, name: string) =>
-      watched(own[name]!(), error => this.#violate(kind, `${name} throws at v${node}: ${error}`))
+      watched(own[name]!(), error => this.#violate(kind, `${name} throws at ${nameAt(node)}: ${error}`))
     const variant = file === undefined ? undefined : load('variant', file)
     const name = byzantine[node]
     if (!name) return variant && injectedOf(undefined, this.#seed, new Set(), variant)
@@ -202,16 +202,17 @@ class Schedule implements World {
     if (!faultyLeaders(this.#scenario).has(leader)) this.#penalisedViews.add(event.view)
   }
 
-  #trace({ position }: Validator, observed: Observed): void {
+  #trace(validator: Validator, observed: Observed): void {
     this.scheduler.note(observed.type)
-    const text = this.#print && this.#words.of(observed)
-    if (text !== undefined) this.#print?.(`${this.scheduler.now.toFixed(0).padStart(7)}  n${position} ${text}`)
+    const text = this.#print && this.#words.of(observed, validator)
+    if (text !== undefined)
+      this.#print?.(`${this.scheduler.now.toFixed(0).padStart(7)}  ${nameAt(validator.position)} ${text}`)
   }
 
   /** A validator whose execution went wrong notices, and stops. */
   failed(validator: Validator, error: unknown): void {
     if (!this.isHonest(validator) || this.#scenario.wrongFrom[validator.index] !== undefined) return
-    this.#violate('bug', `v${validator.position}: ${error instanceof Error ? error.stack : error}`)
+    this.#violate('bug', `${nameAt(validator.position)}: ${error instanceof Error ? error.stack : error}`)
   }
 
   #violate(invariant: string, text: string): void {
@@ -382,7 +383,7 @@ class Schedule implements World {
     const { byzantine, validators } = this.#scenario
     const where = sound.map(
       one =>
-        `v${one.position} ${one.signing} view ${viewText(one.view)} height ${one.height}${hasDecided(one) ? ' decided' : ''}`,
+        `${nameAt(one.position)} ${one.signing} view ${viewText(one.view)} height ${one.height}${hasDecided(one) ? ' decided' : ''}`,
     )
     if (Object.keys(byzantine).length <= faultsTolerated(validators))
       this.#violate('I9', `${text}: ${where.join(', ')}`)
@@ -402,7 +403,7 @@ class Schedule implements World {
     const busy = (): Validator | undefined => sound.find(one => one.hasWork)
     const isDone = (): boolean => this.#violations.length > 0 || !busy()
     if ((await this.scheduler.run({ until: this.scheduler.now + limitMs, isDone, eventsMax })) !== 'done')
-      this.#violate('I9', `v${busy()!.position} never runs out of work`)
+      this.#violate('I9', `${nameAt(busy()!.position)} never runs out of work`)
   }
 
   #result(

@@ -1,9 +1,10 @@
 // What validators do, in words: for people, for the hash of a run, and for the expectations of scenarios/*.txt.
-import type { Observed } from '../../../consensus/invariants/invariant.ts'
+import { nameAt, type Observed } from '../../../consensus/invariants/invariant.ts'
 import type { CoreEvent } from '../../../consensus/types.ts'
 import type { Block } from '../../../proto/chain.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import { epochOfView, firstViewOf } from '../../../proto/views.ts'
+import type { Validator } from './validator.ts'
 
 /** Returns a view as `7`, or from epoch 1 on as `1.7`. */
 export function viewText(view: number): string {
@@ -34,7 +35,7 @@ export class Words {
   #block = (block: Block): string => `${this.#blockName(block)}[${block.records.map(this.#nameOf).join(' ')}]`
 
   /** Returns undefined for what is not worth a line. */
-  of(observed: Observed): string | undefined {
+  of(observed: Observed, observer: Validator): string | undefined {
     switch (observed.type) {
       case 'votes': {
         const { kind, view, digest } = observed.vote
@@ -52,9 +53,9 @@ export class Words {
       case 'discards':
         return `discards ${observed.closing.map(({ block }) => this.#block(block)).join(' ')}`
       case 'reports':
-        return this.#event(observed.event)
+        return this.#event(observed.event, observer)
       case 'accuses':
-        return `has evidence against n${observed.validator}`
+        return `has evidence against ${nameAt(observed.validator)}`
       case 'fetchBlock':
         return `fetches block ${this.#nameOf(observed.digest)}`
       case 'fetchCertificate':
@@ -72,7 +73,9 @@ export class Words {
     }
   }
 
-  #event(event: CoreEvent): string | undefined {
+  #event(event: CoreEvent, observer: Validator): string | undefined {
+    // An event names a leader by its place in the list of that view's epoch.
+    const leader = 'leader' in event && nameAt(observer.listAt(event.view)[event.leader]!)
     switch (event.type) {
       case 'entered':
         return `enters ${viewText(event.view)} by ${event.by}`
@@ -81,9 +84,9 @@ export class Words {
       case 'timeoutChanged':
         return `gives each view ${event.timeoutMs} ms`
       case 'skipped':
-        return `skips ${event.reason} leader n${event.leader} of ${viewText(event.view)}`
+        return `skips ${event.reason} leader ${leader} of ${viewText(event.view)}`
       case 'penalised':
-        return `penalises ${event.offence} leader n${event.leader} for ${event.turns} turns`
+        return `penalises ${event.offence} leader ${leader} for ${event.turns} turns`
       case 'rejected':
         return `rejects the proposal of ${viewText(event.view)}: ${event.reason}`
       case 'maySign':

@@ -2,7 +2,7 @@
 // starts and stops them for the faults, and records what they do in the history.
 import { adversaries, isAdversaryName } from '../../../consensus/adversaries/index.ts'
 import { createAgreement } from '../../../consensus/invariants/agreement.ts'
-import type { Invariant, Observed } from '../../../consensus/invariants/invariant.ts'
+import { type Invariant, nameAt, type Observed } from '../../../consensus/invariants/invariant.ts'
 import { createOutcomes } from '../../../consensus/invariants/outcomes.ts'
 import { createValidity } from '../../../consensus/invariants/validity.ts'
 import { createVotes } from '../../../consensus/invariants/votes.ts'
@@ -34,7 +34,7 @@ import { Validator, type World } from '../../search/consensus/validator.ts'
 import { forAll, holdsWithin } from '../../shared/waiting.ts'
 import { currentScheduler, type Scheduler } from '../scheduler.ts'
 import { Lines } from './lines.ts'
-import { nameAt, networkOf } from './peers.ts'
+import { networkOf } from './peers.ts'
 
 /** Starting and stopping take a few writes. This limit is reached only by a process that another fault holds up. */
 const turnLimitMs = 15_000
@@ -267,7 +267,7 @@ export class Cluster implements Processes {
     if (observed.type === 'accuses' && !this.isHonest(nameAt(observed.validator))) return
     const observation = { at: this.#scheduler.now, node: position, ...observed }
     for (const { name, observe } of this.#invariants) {
-      const text = observe(observation)?.replaceAll(/\bn(\d+)\b/g, (_, at) => nameAt(Number(at)))
+      const text = observe(observation)
       const shows = name as InvariantId
       if (text) this.#once(name, { type: 'bug', node: nameAt(position), text, shows, view: viewOf(observed) })
     }

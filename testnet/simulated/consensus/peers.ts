@@ -1,5 +1,7 @@
 // The network of one validator when consensus runs alone. Messages travel as objects, and each is encoded once, as the
 // real transport would, to count its bytes. There is one epoch, so a peer's number is its position.
+
+import { nameAt } from '../../../consensus/invariants/invariant.ts'
 import type { Message } from '../../../consensus/types.ts'
 import { type MessageKind, Traffic } from '../../../node/validator/monitoring/traffic.ts'
 import { messageFrame } from '../../../node/validator/network/transport.ts'
@@ -11,8 +13,6 @@ import {
   encodeFetchResponse,
 } from '../../../proto/wire/validator-messages.ts'
 import type { Validator, World } from '../../search/consensus/validator.ts'
-
-export const nameAt = (position: number): string => `v${position + 1}`
 
 const trafficOf = ({ position }: Validator): Traffic => new Traffic(() => ({ name: nameAt(position), nameOf: nameAt }))
 

@@ -1,7 +1,7 @@
 // Plays search/consensus/scenarios/*.txt: blocks of commands, each followed by `----` and by what validators did
 // meanwhile.
 import { type AdversaryName, adversaryNames } from '../../../../consensus/adversaries/index.ts'
-import type { Observed } from '../../../../consensus/invariants/invariant.ts'
+import { nameAt, type Observed } from '../../../../consensus/invariants/invariant.ts'
 import { Conformance } from '../../../../consensus/model/conformance.ts'
 import type { Message } from '../../../../consensus/types.ts'
 import { MupibError } from '../../../../proto/errors.ts'
@@ -18,7 +18,9 @@ import { viewText, Words } from '../words.ts'
 
 type Options = ReadonlyMap<string, string>
 
-const numbersOf = (text: string | undefined): number[] | undefined => text?.split(',').map(Number)
+const positionOf = (name: string): number => Number(name.slice(1)) - 1
+
+const numbersOf = (text: string | undefined): number[] | undefined => text?.split(',').map(positionOf)
 
 /** A deterministic network for scenarios, without jitter or random faults. */
 class Stage implements World {
@@ -26,7 +28,9 @@ class Stage implements World {
   readonly genesis: Genesis
   readonly validators: readonly Validator[]
   readonly links: Links
-  readonly model = new Conformance((node, text) => this.failed(this.validators[node]!, new Error(`n${node} ${text}`)))
+  readonly model = new Conformance((node, text) =>
+    this.failed(this.validators[node]!, new Error(`${nameAt(node)} ${text}`)),
+  )
   readonly words = new Words()
   readonly charters = new Charters()
   readonly backups = new Map<string, ReturnType<Validator['backup']>>()
@@ -39,7 +43,7 @@ class Stage implements World {
   #lines = new Map<string, Set<number>>()
   #endsAt = 0
 
-  /** network validators=4 timeout=1000 idle=10000 latency=10 newcomers=0 byzantine=1:equivocating-proposer */
+  /** network validators=4 timeout=1000 idle=10000 latency=10 newcomers=0 byzantine=v2:equivocating-proposer */
   constructor(options: Options) {
     const option = (name: string, preset: number): number => Number(options.get(name) ?? preset)
     this.scheduler.readMsMax = 0
@@ -52,7 +56,7 @@ class Stage implements World {
     const [liar, adversary] = (options.get('byzantine') ?? '').split(':')
     this.#liar = liar
     this.validators = Array.from({ length: count + option('newcomers', 0) }, (_, index) => {
-      const injected = String(index) === liar ? injectedOf(adversaryNamed(adversary), 1, new Set()) : undefined
+      const injected = nameAt(index) === liar ? injectedOf(adversaryNamed(adversary), 1, new Set()) : undefined
       return new Validator(this, index, { index, injected, isAdversary: injected !== undefined })
     })
     this.links = new Links(this.scheduler, this.validators, {
@@ -69,19 +73,20 @@ class Stage implements World {
     names: () => this.validators.map(({ index }) => `v${index}`),
   })
 
-  isHonest = ({ index }: Validator): boolean => String(index) !== this.#liar
+  isHonest = ({ index }: Validator): boolean => nameAt(index) !== this.#liar
 
   connects({ index: from }: Validator, { index: to }: Validator, about: Message | number): boolean {
     return typeof about === 'number' || !this.losses.some(loses => loses(from, to, about))
   }
 
-  observe({ index }: Validator, observed: Observed, to?: number): void {
+  observe(validator: Validator, observed: Observed, to?: number): void {
+    const { index } = validator
     // Skip an honest validator's messages to a single peer. They only repeat its broadcasts, in answers and on new
     // links.
-    const isRepeated = to !== undefined && String(index) !== this.#liar
-    const text = isRepeated ? undefined : this.words.of(observed)
+    const isRepeated = to !== undefined && nameAt(index) !== this.#liar
+    const text = isRepeated ? undefined : this.words.of(observed, validator)
     if (text === undefined) return
-    const receiver = to === undefined ? '' : ` to n${to}`
+    const receiver = to === undefined ? '' : ` to ${nameAt(to)}`
     const line = `${String(Math.round(this.scheduler.now)).padStart(6)}  %s ${text}${receiver}`
     this.#lines.set(line, (this.#lines.get(line) ?? new Set()).add(index))
   }
@@ -120,15 +125,7 @@ class Stage implements World {
   trace(): string[] {
     const lines = [...this.#lines]
     this.#lines = new Map()
-    return lines.map(([line, nodes]) =>
-      line.replace(
-        '%s',
-        [...nodes]
-          .sort()
-          .map(node => `n${node}`)
-          .join(' '),
-      ),
-    )
+    return lines.map(([line, nodes]) => line.replace('%s', [...nodes].sort().map(nameAt).join(' ')))
   }
 }
 
@@ -141,7 +138,7 @@ function adversaryNamed(name: string | undefined): AdversaryName {
 type Command = (stage: Stage, words: readonly string[], options: Options) => unknown
 
 const named = (stage: Stage, nodes: readonly string[]): Validator[] =>
-  nodes.map(node => stage.validators[Number(node)]!)
+  nodes.map(node => stage.validators[positionOf(node)]!)
 
 const ends = (stage: Stage, links: readonly string[]): (readonly [Validator, Validator])[] =>
   links.flatMap(link => {
@@ -150,7 +147,7 @@ const ends = (stage: Stage, links: readonly string[]): (readonly [Validator, Val
   })
 
 const commands: Readonly<Record<string, Command>> = {
-  /** submit r1 r2 to=0,2: gives the records to these validators, by default to all. */
+  /** submit r1 r2 to=v1,v3: gives the records to these validators, by default to all. */
   submit(stage, names, options) {
     const to = numbersOf(options.get('to'))
     for (const validator of stage.validators)
@@ -161,7 +158,7 @@ const commands: Readonly<Record<string, Command>> = {
         }
   },
   /**
-   * charter c1 validators=0,1,4 [standbys=2] [rekeyed=1] [to=0]: gives a charter for the next epoch to the validators
+   * charter c1 validators=v1,v2,v5 [standbys=v3] [rekeyed=v2] [to=v1]: gives a charter for the next epoch to the validators
    * in `to`, by default to all.
    */
   charter(stage, [name = ''], options) {
@@ -174,11 +171,11 @@ const commands: Readonly<Record<string, Command>> = {
     stage.words.name(digest, name)
     for (const validator of receivers) validator.submit(bytes, false)
   },
-  /** crash 1 2: these validators lose power. */
+  /** crash v1 v2: these validators lose power. */
   crash(stage, nodes) {
     for (const validator of named(stage, nodes)) validator.crash(true)
   },
-  /** restart 1 2 [from=BACKUP | from=nothing] [rejoin=yes | rejoin=anyway] */
+  /** restart v1 v2 [from=BACKUP | from=nothing] [rejoin=yes | rejoin=anyway] */
   async restart(stage, nodes, options) {
     const from = options.get('from')
     for (const validator of named(stage, nodes)) {
@@ -187,18 +184,18 @@ const commands: Readonly<Record<string, Command>> = {
       validator.start()
     }
   },
-  /** backup 1 NAME */
+  /** backup v1 NAME */
   backup(stage, [node = '', name = '']) {
-    stage.backups.set(name, stage.validators[Number(node)]!.backup())
+    stage.backups.set(name, stage.validators[positionOf(node)]!.backup())
   },
-  /** cut 0-1 0-2: these links lose everything, until they heal. */
+  /** cut v1-v2 v1-v3: these links lose everything, until they heal. */
   cut(stage, links) {
     for (const [from, to] of ends(stage, links)) stage.links.cut(from, to)
   },
   heal(stage, links) {
     for (const [from, to] of ends(stage, links)) stage.links.heal(from, to)
   },
-  /** lose notarize|nullify|finalize|proposal|certificate from=0 to=1,2: until `lose nothing`. */
+  /** lose notarize|nullify|finalize|proposal|certificate from=v1 to=v2,v3: until `lose nothing`. */
   lose({ losses }, [what], options) {
     if (what === 'nothing') losses.length = 0
     const senders = numbersOf(options.get('from'))
@@ -208,11 +205,11 @@ const commands: Readonly<Record<string, Command>> = {
       return kind === what && (senders?.includes(from) ?? true) && (receivers?.includes(to) ?? true)
     })
   },
-  /** skew 1 600: that clock is set forward. */
-  skew(stage, [node, ms]) {
-    stage.validators[Number(node)]!.jumpClock(Number(ms))
+  /** skew v1 600: that clock is set forward. */
+  skew(stage, [node = '', ms]) {
+    stage.validators[positionOf(node)]!.jumpClock(Number(ms))
   },
-  /** differ 2: that validator executes blocks wrongly from now on. */
+  /** differ v2: that validator executes blocks wrongly from now on. */
   differ(stage, nodes) {
     for (const validator of named(stage, nodes)) validator.executeWrongly()
   },
@@ -220,7 +217,7 @@ const commands: Readonly<Record<string, Command>> = {
 
 const show = ({ validators }: Stage): string[] =>
   validators.map(({ index, replica, view, height, signing }) =>
-    replica ? `n${index} view ${viewText(view)} final ${height} signing ${signing}` : `n${index} is down`,
+    replica ? `${nameAt(index)} view ${viewText(view)} final ${height} signing ${signing}` : `${nameAt(index)} is down`,
   )
 
 /** Runs the commands of a scenario file, and returns the file's text with the actual output after each block. */
