@@ -25,6 +25,8 @@ export interface Outcome {
   readonly result: 'delivered' | 'declined' | 'unsent' | 'unknown'
   /** Why it was declined or not sent. */
   readonly reason: string | undefined
+  /** The message of the error for which it was not sent. */
+  readonly error?: string
   /** Whether the auditor held it until the ledger had decided its token block. */
   readonly waited: boolean
   /** Milliseconds from the user's call to the final answer; 0 if nothing was signed. */
@@ -158,7 +160,8 @@ export abstract class Shopper {
     try {
       return { purchase, lateMs, ...(await this.pay(purchase, tokens)) }
     } catch (error) {
-      return this.leaveOut(purchase, unlessBug(error).code)
+      const { code, message } = unlessBug(error)
+      return { ...this.leaveOut(purchase, code), error: message }
     }
   }
 

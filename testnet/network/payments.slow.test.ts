@@ -26,7 +26,8 @@ let network: RunningNetwork
 
 beforeAll(async () => {
   const options = { validators: 1, blockSize, trustModel: terms.model, vendors: ['vendor-01', 'vendor-02'] }
-  network = await upNetwork(path.join(home, 'net'), { ...options, declineSpent: false }, ignore)
+  // Payments may run for half of the default time here, and a replay has to keep to that.
+  network = await upNetwork(path.join(home, 'net'), { ...options, declineSpent: false, paymentMs: 300_000 }, ignore)
 }, failureLimitMs)
 
 afterAll(async () => {

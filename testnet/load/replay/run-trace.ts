@@ -30,7 +30,7 @@ import {
 } from './summary.ts'
 
 /** Long enough to wait for verdicts on the user's earlier payments, in milliseconds. */
-const deadlineMs = 600_000
+const deadlineMsMax = 600_000
 
 interface ReplayOptions {
   /** Speed relative to the trace's clock. By default purchases follow each other without a pause. */
@@ -42,8 +42,10 @@ interface ReplayOptions {
 }
 
 /** Creates the users of a trace with the tokens that they need. */
-export const openReplay = (trace: readonly Purchase[], networkClient: NetworkClient): Promise<Customer[]> =>
-  openCustomers(networkClient, customersOf(trace, networkClient.tokenValue), deadlineMs)
+export function openReplay(trace: readonly Purchase[], networkClient: NetworkClient): Promise<Customer[]> {
+  const deadlineMs = Math.min(deadlineMsMax, readGenesis(networkClient.files.genesisFile).timing.paymentMs)
+  return openCustomers(networkClient, customersOf(trace, networkClient.tokenValue), deadlineMs)
+}
 
 /** Asks how far the auditor trusts a user. */
 const trustOf = ({ auditor }: NetworkClient, { key }: Shopper): Promise<UserTrust> => auditor('GET', `/trust/${key}`)

@@ -29,3 +29,8 @@ it('does not take a user for a cheat because a vendor has sold its payment again
   const outcomes = [outcome('alice', 'replay', 'delivered'), outcome('alice', 'honest', 'declined', 'later')]
   expect(faultsOf(outcomes)).toEqual([expect.stringContaining('not delivered')])
 })
+
+it('says why the first purchase was not sent', () => {
+  const unsent = ['the first', 'the second'].map(error => ({ ...outcome('alice', 'honest', 'unsent'), error }))
+  expect(summarize([outcome('bob', 'honest', 'delivered'), ...unsent], [], new Map(), 1).firstError).toBe('the first')
+})

@@ -64,6 +64,8 @@ export interface ReplaySummary {
   readonly rejectedBy: Readonly<Record<string, number>>
   /** Purchases that were never answered or never sent, by reason. */
   readonly unanswered: Readonly<Record<string, number>>
+  /** The message of the first error for which a purchase was not sent. */
+  readonly firstError: string | undefined
   /** From the user's call to the delivery, in milliseconds. */
   readonly latency: { readonly p50Ms: number | null; readonly p99Ms: number | null }
   readonly verdicts: Readonly<Record<Verdict, number>>
@@ -175,6 +177,7 @@ export function summarize(
     rejected: rejected.length,
     rejectedBy: countsBy(rejected, ({ purchase, reason }) => `${purchase.behaviour}: ${reason ?? 'declined'}`),
     unanswered: countsBy(unanswered, outcome => `${resultText(outcome)}: ${outcome.reason ?? ''}`),
+    firstError: unanswered.find(({ error }) => error)?.error,
     latency: percentilesOf(delivered.map(({ latencyMs }) => latencyMs)),
     verdicts,
     faults: faultsOf(outcomes, tokens),
@@ -270,6 +273,7 @@ export function summaryText(summary: ReplaySummary, currency?: Currency): string
       ['delivered after waiting', delivered.afterWaiting],
       ...countRows('declined', summary.rejectedBy),
       ...(Object.keys(summary.unanswered).length === 0 ? [] : countRows('not answered', summary.unanswered)),
+      ['first error', summary.firstError],
       ['rate', `${counted(summary.purchasesPerSecond, 'purchase')} delivered a second`],
       ['call to delivery', `p50 ${ms(latency.p50Ms)}, p99 ${ms(latency.p99Ms)}`],
       [
