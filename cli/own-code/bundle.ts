@@ -2,6 +2,7 @@
 
 import { existsSync, readFileSync } from 'node:fs'
 import * as path from 'node:path'
+import { pathToFileURL } from 'node:url'
 import { build, type Plugin } from 'esbuild'
 import { MupibError } from '../../proto/errors.ts'
 import { alias, isInstalled, isOwnSource, prebuiltFile, root } from '../built.js'
@@ -29,6 +30,28 @@ const ownSources: Plugin = {
     }),
 }
 
+/** The variable that replaces `import.meta` in a bundle. Each file declares its own. */
+const metaName = 'mupibImportMeta'
+
+/** Our sources here find packages by the URL that the loader passes in, so a stored bundle runs in any installation. */
+const ourFolders = /^(proto|node|dist)\//
+
+/** Gives every other file the `import.meta` of its source, so that it finds the files beside it. */
+const ownPlaces: Plugin = {
+  name: 'own-places',
+  setup: ({ onLoad }) =>
+    onLoad({ filter: /\.[cm]?[jt]sx?$/ }, ({ path: filename }) => {
+      const source = readFileSync(filename, 'utf8')
+      if (ourFolders.test(path.relative(root, filename)) || !source.includes('import.meta')) return undefined
+      const meta = JSON.stringify({ url: pathToFileURL(filename), dirname: path.dirname(filename), filename })
+      // The declaration shares the first line, so that esbuild's errors name the lines of the source.
+      const declaration = `const ${metaName} = ${meta}, ${urlName} = ${metaName}.url;`
+      return { contents: declaration + source.replace(/^#!.*/, ''), loader: 'default' }
+    }),
+}
+
+const noTopLevelAwait = 'only a check may use top-level await, because a simulation cannot wait for a file to load'
+
 /** Builds a file with what it imports. Throws `bad_input`. */
 export async function bundle(kind: OwnKind, name: string, folder: string): Promise<string> {
   const builtBy = `// ${kind === 'adversary' ? 'An' : 'A'} ${kind}, built by mupib experiment`
@@ -46,18 +69,17 @@ export async function bundle(kind: OwnKind, name: string, folder: string): Promi
       platform: 'node',
       alias,
       target: 'node26',
-      format: 'iife',
-      globalName: exportsName,
-      define: { [metaUrl]: urlName },
+      // A check has a thread of its own, which can import a module. A simulation can only run a script.
+      ...(kind === 'check' ? { format: 'esm' } : { format: 'iife', globalName: exportsName }),
+      define: { [metaUrl]: urlName, 'import.meta': metaName },
       banner: { js: builtBy },
       logLevel: 'silent',
-      plugins: [ownSources],
+      plugins: [ownSources, ownPlaces],
     })
     return outputFiles[0]!.text
   } catch (error) {
-    throw new MupibError('bad_input', `the ${kind} in ${file} cannot be built: ${(error as Error).message}`, {
-      hint: hintFor(kind),
-    })
+    const why = (error as Error).message.replaceAll(/Top-level await is currently not supported.*/g, noTopLevelAwait)
+    throw new MupibError('bad_input', `the ${kind} in ${file} cannot be built: ${why}`, { hint: hintFor(kind) })
   }
 }
 

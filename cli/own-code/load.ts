@@ -53,12 +53,12 @@ export function ownText(value: OwnFile | string): string {
   return [basename(file), ...Object.entries(settings).map(setting => setting.join(' '))].join(', ')
 }
 
-/** Name that the built code gives to the exports of its file. Stored bundles have it, whatever their kind. */
+/** Name that the built code gives to the exports of its file. Only the bundle of a check is a module instead. */
 export const exportsName = 'adversary'
 /** The variable that replaces the module URL in the bundle. Our sources use that URL to find packages. */
 export const urlName = 'mupibUrl'
 
-/** All sources in a bundle share this URL. It is that of version.ts, which finds package.json by a relative path. */
+/** Our sources in a bundle share this URL. It is that of version.ts, which finds package.json by a relative path. */
 const bundleUrl = new URL('../../node/platform/runtime/version.ts', import.meta.url).href
 
 /** Returns what `work` does. If the user's code throws in it, throws `bad_input` with the file's name. */

@@ -23,8 +23,8 @@ const digestOf = (value: unknown): string =>
     .digest('hex')
     .slice(0, 12)
 
-/** esbuild names each source in a bundle by its path from the working directory, which differs between machines. */
-const sourceNames = /^ *(\/\/ .+\.\w+|".+\.\w+"\(.*\{)$/gm
+/** The lines of a bundle with a source's path, which differs between machines: esbuild's names, and `import.meta`. */
+const sourceNames = /^ *(\/\/ .+\.\w+|(async )?".+\.\w+"\(.*\{|(var )?mupibImportMeta\d* = .*)$/gm
 
 /** Returns a digest of the user's bundled files that is the same on every machine. */
 export const codeDigest = (bundles: readonly string[]): string =>

@@ -82,7 +82,33 @@ it('judges each run of a sweep, which keeps the reports of those that fail', { t
   expect(links.map(([, link]) => fs.existsSync(at('sweep', link)))).toEqual([true, true])
 })
 
+it('runs a check as an ES module, which may read the files beside it before it exports', async () => {
+  written('beside/data.txt', 'read')
+  const check = written(
+    'beside/reads.ts',
+    `import { readFile } from 'node:fs/promises'
+    const data = await readFile(new URL('data.txt', import.meta.url), 'utf8')
+    export default () => [data]`,
+  )
+  const { expectations } = await experiment('check', at('sweep/runs/5/1'), check)
+  expect(expectations).toEqual([{ text: 'reads: read', holds: false }])
+})
+
+it('runs a check that 0.6.0 has stored, which is a script', async () => {
+  const stored = written(
+    'stored.js',
+    `// A check, built by mupib experiment
+var adversary = (() => {
+  return { default: () => [typeof require("node:fs"), typeof mupibUrl] };
+})();
+`,
+  )
+  const { expectations } = await experiment('check', at('sweep/runs/5/1'), stored)
+  expect(expectations).toEqual([{ text: expect.stringMatching(/object.*string/), holds: false }])
+})
+
 it.for([
+  ['await new Promise(() => {})', 'cannot be loaded: the check never answered'],
   ['export default (', 'cannot be built'],
   ['export const few = () => true', 'its default export is no function'],
   ['throw new Error("not today")', 'cannot be loaded: not today'],

@@ -12,15 +12,22 @@ import type { Manifest } from './manifest.ts'
 type Result = Awaited<ReturnType<Check>>
 type Message = { readonly printed: string } | { readonly failure: string } | { readonly result: Result }
 
-/** What the thread runs. Node emits `beforeExit` when nothing is left that could settle the check's promise. */
+/**
+ * What the thread runs. Node emits `beforeExit` when nothing is left that could settle the check's promise.
+ * Up to 0.6.0, a run stored its checks as scripts, which leave their exports in a variable. A CommonJS file's
+ * exports are the default export of its bundle.
+ */
 const program = `
 const { parentPort, workerData: { code, url, run } } = require('node:worker_threads')
 const tell = message => parentPort.postMessage(message)
 process.stdout.write = process.stderr.write = printed => (tell({ printed }), true)
 process.once('beforeExit', () => tell({ failure: 'the check never answered' }))
 async function answer() {
-  const load = require('node:vm').compileFunction(code + '\\nreturn ${exportsName}?.default', ['require', '${urlName}'])
-  const check = load(require('node:module').createRequire(url), url)
+  Object.assign(globalThis, { require: require('node:module').createRequire(url), ${urlName}: url })
+  const source = code + '\\nexport const mupibScript = typeof ${exportsName} === "object" && ${exportsName}'
+  const loaded = await import('data:text/javascript,' + encodeURIComponent(source))
+  const exported = loaded.default ?? loaded.mupibScript
+  const check = exported.default ?? exported
   if (typeof check !== 'function') throw new Error('its default export is no function')
   const result = run ? await check(run) : true
   tell({ result: typeof result === 'boolean' || Array.isArray(result) ? result : undefined })
