@@ -14,7 +14,15 @@ import { countText, loadText, probesNote, shortRunNote, slowestRecovery, warning
 import type { Expectation, ExperimentReport, LeaderFigures, Percentiles } from './report.ts'
 import type { SeedsReport } from './seeds.ts'
 import { quantities, trustQuantities } from './series/quantities.ts'
-import { figureText, type Means, meanText, type SweepReport, sweptColumns } from './series/sweep.ts'
+import {
+  differencesTitle,
+  figureText,
+  type Mean,
+  type Means,
+  meanText,
+  type SweepReport,
+  sweptColumns,
+} from './series/sweep.ts'
 import { canRun, type EngineName, engineNames, enginesFor, leftOutBy } from './support.ts'
 
 /** An experiment that ships, as `experiment list` shows it. */
@@ -197,30 +205,33 @@ export function allText({ engine, outcome, experiments }: AllReport): string {
 /** A sweep's means, as in its charts and in means.csv, and what did not pass. */
 export function sweepText(report: SweepReport, folder: string): string {
   const { experiment, title, engine, means, runs, seeds, outcome, command } = report
-  const measured = quantities
-    .filter(({ of }) => means.some(row => row[of] !== null))
-    .map(
-      ({ of, shortHead }): Column<Means> => ({
-        head: shortHead,
-        cell: row => figureText(row[of]?.mean ?? null),
-        right: true,
-      }),
-    )
+  const keys = sweptColumns(report)
+  const measured = (text: (mean: Mean | null) => string): Column<Means>[] =>
+    quantities
+      .filter(({ of }) => means.some(row => row[of] !== null))
+      .map(({ of, shortHead }) => ({ head: shortHead, cell: row => text(row[of]), right: true }))
   const passedAt = ({ value, secondValue }: Means): string =>
     `${runs.filter(run => run.value === value && run.secondValue === secondValue && run.outcome === 'pass').length} of ${seeds.length}`
   const ofTrust = trustQuantities.map(
     ({ of, head }): Column<Means> => ({ head, cell: row => meanText(row[of]), right: true }),
   )
-  const trust = runs.some(run => run.meanBlockSize !== null)
-    ? ['means, with 95 % intervals', table(means, [...sweptColumns(report), ...ofTrust]), '']
-    : []
+  const trust = (heading: string[], rows: readonly Means[]): string[] =>
+    runs.some(run => run.meanBlockSize !== null) ? [...heading, table(rows, [...keys, ...ofTrust]), ''] : []
   const failures = runs.filter(run => run.outcome !== 'pass')
   return [
     `${experiment}: ${title} (${engine}, seeds ${seeds[0]} to ${seeds.at(-1)}; means)`,
     '',
-    table(means, [...sweptColumns(report), ...measured, { head: 'passed', cell: passedAt, right: true }]),
+    table(means, [
+      ...keys,
+      ...measured(one => figureText(one?.mean ?? null)),
+      { head: 'passed', cell: passedAt, right: true },
+    ]),
     '',
-    ...trust,
+    ...trust(['Means, with 95 % intervals'], means),
+    differencesTitle(report),
+    table(report.differences, [...keys, ...measured(meanText)]),
+    '',
+    ...trust([], report.differences),
     ...(report.hasProbes ? [probesNote] : []),
     ...failures.map(run => `${run.outcome}: ${run.reasons.join('; ')}: ${run.command}`),
     ...warningLines(report),

@@ -70,6 +70,16 @@ const isScalar = ({ inner }: { readonly inner: z.core.$ZodType }): boolean =>
 /** True if one value stands at the path, which a sweep can vary. */
 export const isScalarAt = (path: Path): boolean => schemasAt(path).some(schema => isScalar(bare(schema)))
 
+function isList(schema: z.core.$ZodType): boolean {
+  const { inner } = bare(schema)
+  return inner instanceof z.ZodUnion
+    ? inner.options.some(isList)
+    : inner instanceof z.ZodArray || inner instanceof z.ZodTuple
+}
+
+/** True if a list stands at the path. */
+export const isListAt = (path: Path): boolean => schemasAt(path).some(isList)
+
 const minuteMs = 60_000
 const secondMs = 1_000
 

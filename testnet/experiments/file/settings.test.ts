@@ -69,6 +69,26 @@ describe('withSettings', () => {
     expect(() => setOfV4('dealy=2s')).toThrow('has no network.byzantine.v4.dealy')
   })
 
+  it.each(['variant', 'variant.file'])('leaves the variant out for %s=none', key => {
+    for (const name of ['loud-notarizations', 'slow-link'])
+      expect(withSettings(findExperiment(name), [readSetting(`${key}=none`)]).manifest.network.variant).toBeUndefined()
+  })
+
+  it('leaves any other key out for none, but passes the word on to a file of the user', () => {
+    const byzantineWith = (text: string) =>
+      withSettings(findExperiment('late-voter'), [readSetting(`network.byzantine.${text}`)]).manifest.network.byzantine
+    expect(byzantineWith('v4=none')).toEqual({})
+    expect(byzantineWith('v4.delay=none').v4).toMatchObject({ delay: 'none' })
+    expect(set('bandwidth=none').manifest).toEqual(experiment.manifest)
+  })
+
+  it('takes lists and maps as a file has them', () => {
+    const { manifest } = set('regions=[us-east-1,eu-west-1]', 'faults[1].throttle.links={between: [v1, v2]}')
+    expect(manifest.network.regions).toEqual(['us-east-1', 'eu-west-1'])
+    expect(manifest.faults[1]).toMatchObject({ links: { between: ['v1', 'v2'] } })
+    expect(() => set('regions=[us-east-1')).toThrow(expect.objectContaining({ code: 'usage' }))
+  })
+
   it('says so if a path leads into a single value', () => {
     const change = () => withSettings(findExperiment('leader-crash'), [readSetting('faults[0].kill.nodes[0]=v1')])
     expect(change).toThrow('faults[0].kill.nodes is a single value')
@@ -125,6 +145,11 @@ describe('a trial', () => {
     expect(seedsFrom(4_294_967_294, 2)).toEqual([4_294_967_294, 4_294_967_295])
     expect(() => seedsFrom(4_294_967_294, 3)).toThrow(expect.objectContaining({ code: 'usage' }))
   })
+})
+
+it('splits a sweep only at the commas between its values', () => {
+  expect(readSweep('topology=line, [[v1,v2],[v2,v3]],none').values).toEqual(['line', '[[v1,v2],[v2,v3]]', 'none'])
+  expect(readSweep('variant={file: ./a.ts, share: 1},./b.ts').values).toEqual(['{file: ./a.ts, share: 1}', './b.ts'])
 })
 
 it.each(['validators=4', 'validators=4,4', 'validators=4,,7'])('"%s" is no sweep', text => {

@@ -6,7 +6,7 @@ import type { Experiment } from '../library.ts'
 import { keysAsWritten } from './aliases.ts'
 import { nearest } from './nearest.ts'
 import { parseManifest } from './parse.ts'
-import { isScalarAt, keysAt, type Path, pathText } from './schema.ts'
+import { isListAt, isScalarAt, keysAt, type Path, pathText } from './schema.ts'
 
 /** A place in an experiment file and the value that it is to have, as text. */
 export interface Setting {
@@ -31,7 +31,7 @@ export function parameterPath(name: string): Path {
   const written = name.split(/\.|\[|\]\.?/).filter(part => part !== '')
   const path = written.map((part, at) => (/^\d+$/.test(part) && written[at - 1] !== 'verdicts' ? Number(part) : part))
   const full = homes.map(home => [...home, ...path])
-  const found = [path, ...full].find(one => isScalarAt(one) || isOwnSetting(one))
+  const found = [path, ...full].find(one => isScalarAt(one) || isOwnSetting(one)) ?? [path, ...full].find(isListAt)
   if (found) return found
   const inner = full.flatMap(keysAt).map(key => `${name}.${key}`)
   const close = inner.join(' or ') || nearest(name, shortNames())
@@ -60,8 +60,17 @@ function editable(text: string): Document {
   return /<<\s*:|[\s[,]\*\S/.test(text) ? new Document(document.toJS(), { aliasDuplicateObjects: false }) : document
 }
 
+/** Reads a value for the schema: a list or a map in brackets, as in a file, or else a single value. Throws `usage`. */
+function readValue(text: string): unknown {
+  if (!/^[[{]/.test(text)) return scalarOf(text)
+  const { contents, errors } = parseDocument(text, { stringKeys: true })
+  if (errors.length === 0) return contents
+  throw new MupibError('usage', `"${text}" is no list or map`, { hint: 'write it as in a file, such as [v1,v2]' })
+}
+
 /**
- * Applies settings to an experiment's text, and validates the result. Throws `usage`, or `bad_input` as parsing does.
+ * Applies settings to an experiment's text, and validates the result. The value `none` leaves its key out.
+ * Throws `usage`, or `bad_input` as parsing does.
  */
 export function withSettings(experiment: Experiment, settings: readonly Setting[]): Experiment {
   if (settings.length === 0) return experiment
@@ -73,16 +82,23 @@ export function withSettings(experiment: Experiment, settings: readonly Setting[
       throw new MupibError('usage', `${experiment.reference} has no ${pathText(fault)}`, {
         hint: `it has ${experiment.manifest.faults.map(({ action }, at) => `faults[${at}].${action}`).join(', ') || 'no faults'}`,
       })
-    if (isOwnSetting(path) && !isScalarAt(path) && !document.hasIn(path))
+    const isOwn = isOwnSetting(path) && !isScalarAt(path)
+    if (isOwn && !document.hasIn(path))
       throw new MupibError('usage', `${experiment.reference} has no ${pathText(path)}`, {
         hint: 'a setting of your own code can be changed only if the experiment has it',
       })
+    if (value === 'none' && !isOwn) {
+      // The settings beside a `file` mean nothing without it.
+      const entry = path.at(-1) === 'file' ? path.slice(0, -1) : path
+      if (document.hasIn(entry)) document.deleteIn(entry)
+      continue
+    }
     const depth = path.findIndex((_, at) => isScalar(document.getIn(path.slice(0, at), true)))
     if (depth >= 0)
       throw new MupibError('usage', `${pathText(path.slice(0, depth))} is a single value in ${experiment.reference}`, {
         hint: 'set that instead, or edit a copy of the file',
       })
-    document.setIn(path, scalarOf(value))
+    document.setIn(path, isOwn ? scalarOf(value) : readValue(value))
   }
   const changes = settings.map(({ path, value }) => `${pathText(path)}=${value}`).join(', ')
   const text = document.toString({ lineWidth: 0 })

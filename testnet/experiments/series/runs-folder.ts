@@ -86,6 +86,7 @@ export function writeRuns(
   writeAtomic(path.join(folder, 'runs.csv'), runsCsv(report))
   writeAtomic(path.join(folder, 'series.csv'), seriesCsv(report, results))
   if (isSweep) writeAtomic(path.join(folder, 'means.csv'), meansCsv(report))
+  if (isSweep) writeAtomic(path.join(folder, 'differences.csv'), meansCsv(report, report.differences))
   const name = isSweep ? 'sweep' : 'seeds'
   writeAtomic(path.join(folder, `${name}.html`), runsPage(report, charts.values()))
   writeAtomic(path.join(folder, `${name}.json`), `${toJson(report, 2)}\n`)

@@ -10,7 +10,16 @@ import { type Column, tableOf } from '../report/parts.ts'
 import { pageOf } from '../report/style.ts'
 import { probesNote } from '../report/text.ts'
 import { allQuantities, type Quantity } from './quantities.ts'
-import { figureText, keptFolder, meanText, pointText, type SweepReport, sweptColumns } from './sweep.ts'
+import {
+  differencesTitle,
+  figureText,
+  keptFolder,
+  type Means,
+  meanText,
+  pointText,
+  type SweepReport,
+  sweptColumns,
+} from './sweep.ts'
 
 type Run = RunsReport['runs'][number]
 
@@ -56,9 +65,12 @@ export function runsPage(report: RunsReport | SweepReport, charts: Iterable<stri
     allQuantities
       .filter(({ of }) => runs.some(run => run[of] !== null))
       .map(({ of, head }) => ({ head, cell: row => text(row, of) || '–', isNumber: true }))
+  const section = (heading: string, rows: readonly Means[]): string =>
+    `<h2>${escapeText(heading)}</h2>\n${tableOf(rows, [...varied, ...measured<Means>((row, of) => meanText(row[of]))])}`
   const means =
     'means' in report
-      ? tableOf(report.means, [...varied, ...measured<(typeof report.means)[number]>((row, of) => meanText(row[of]))])
+      ? section('Means over the seeds, with 95 % intervals', report.means) +
+        section(differencesTitle(report), report.differences)
       : ''
   const all = tableOf(runs, [
     ...varied,
@@ -75,7 +87,7 @@ Again: <code>${escapeText(command)}</code></p>
 ${troublesOf(report)}
 ${report.hasProbes ? `<p class="note">${escapeText(probesNote)}</p>` : ''}
 ${[...charts].map(captioned).join('\n')}
-${means === '' ? '' : `<h2>Means over the seeds, with 95 % intervals</h2>\n${means}`}
+${means}
 <h2>All runs</h2>
 ${all}
 <footer>${escapeText(environmentText(environment))}</footer>`,

@@ -175,6 +175,30 @@ describe('a sweep', () => {
     expect(sweepCharts(lossy).get('sweep-trust')).toMatch(/fill-opacity="0.18"[^>]*><path [^>]*d="M[^"]+Z"/)
   })
 
+  it('gives the difference from the first value, paired by seed, without the seeds that showed nothing', () => {
+    const paired = swept('users=4,8,12', (value, seed) => ({
+      loss: 100 * seed - (value === '4' ? 0 : 10 + seed),
+      ...(value === '12' && seed === 1 && { outcome: 'unknown' }),
+    }))
+    const [low, high] = [-1, 1].map(sign => expect.closeTo(-12 + (sign * 4.3027) / Math.sqrt(3), 3))
+    expect(paired.differences).toMatchObject([
+      { value: '8', loss: { mean: -12, low, high, seeds: 3 } },
+      { value: '12', loss: { mean: -12.5, seeds: 2 } },
+    ])
+    expect(meansCsv(paired, paired.differences)).toContain('\n8,loss,-12,-14.484,-9.516,3\n')
+    for (const text of [sweepText(paired, 'out'), runsPage(paired, [])]) expect(text).toContain('-12 ± 2.5')
+  })
+
+  it('lets the interval of a difference reach below zero', () => {
+    const close = swept('users=4,8', (value, seed) => ({ loss: value === '4' ? 1 : seed }))
+    expect(close.differences[0]!.loss!.low).toBeCloseTo(-1.484)
+  })
+
+  it('names the folders of long lists so that they fit on a disk, and differ', () => {
+    const [one, other] = ['v8', 'v9'].map(last => valueFolder(`[${'[v1,v2],'.repeat(30)}[v1,${last}]]`))
+    expect([one!.length <= 255, one === other]).toEqual([true, false])
+  })
+
   it('has failures with their reports, and warnings, above the charts', () => {
     const stalled = swept('delay=1ms,2ms', (value, seed) => ({
       warnings: ['Nothing became final'],
@@ -253,6 +277,7 @@ describe('a sweep over two keys', () => {
 
   it('runs every combination, and names both values everywhere', () => {
     expect(report.medians.map(({ verdictP50 }) => verdictP50)).toEqual([160, 40, 80, 280, 70, 140])
+    expect(report.differences.map(({ verdictP50 }) => verdictP50!.mean)).toEqual([120, 30, 60])
     expect(trials[4]!.command).toContain('--set network.validators=7 --set load.rate=10')
     expect(report.command).toBe('run --seeds 1 --sweep network.validators=4,7 --sweep load.rate=40,10,20')
     expect(runsCsv(report)).toMatch(/^network\.validators,load\.rate,seed,.*\n4,40,1,/)

@@ -1,5 +1,6 @@
 // A sweep: one or two values of an experiment varied, each variant run with the same seeds. Reports of it as JSON and as CSV.
 
+import { hash } from 'node:crypto'
 import { quoted } from '../../../cli/terminal/advice.ts'
 import { percentile, rounded } from '../../../cli/terminal/statistics.ts'
 import { MupibError } from '../../../proto/errors.ts'
@@ -48,14 +49,29 @@ export interface SweepReport extends RunsReport {
   readonly medians: readonly (SweepPoint & Quantities)[]
   /** The same for means, without the runs whose outcome is unknown. */
   readonly means: readonly Means[]
+  /** For each value but the first: the mean of what its runs measured, less what the first value's run of the same seed did. */
+  readonly differences: readonly Means[]
 }
 
 const valuesMax = 64
 
+/** Splits a text at the commas that stand outside of brackets. */
+function splitValues(text: string): string[] {
+  const values = ['']
+  let depth = 0
+  for (const character of text) {
+    if ('[{'.includes(character)) depth += 1
+    if (']}'.includes(character)) depth -= 1
+    if (character === ',' && depth === 0) values.push('')
+    else values[values.length - 1] += character
+  }
+  return values.map(value => value.trim())
+}
+
 /** Reads KEY=V1,V2,…. Throws `usage`. */
 export function readSweep(text: string): Sweep {
   const { path, value } = readSetting(text)
-  const values = value.split(',').map(one => one.trim())
+  const values = splitValues(value)
   if (values.includes('') || values.length < 2 || values.length > valuesMax || new Set(values).size < values.length)
     throw new MupibError('usage', `"${text}" is no sweep`, {
       hint: `name 2 to ${valuesMax} different values, such as validators=4,7,10`,
@@ -64,8 +80,11 @@ export function readSweep(text: string): Sweep {
 }
 
 /** Returns the name of a value's folder. Different values get different names, and none leads out of its parent. */
-export const valueFolder = (value: string): string =>
-  encodeURIComponent(value).replaceAll('%2B', '+').replace(/^\./, '%2E')
+export function valueFolder(value: string): string {
+  const name = encodeURIComponent(value).replaceAll('%2B', '+').replace(/^\./, '%2E')
+  // File systems take names of up to 255 bytes, which a list can exceed.
+  return name.length <= 255 ? name : hash('sha256', value)
+}
 
 /** Returns where the files of one of many runs are kept, below the folder of all. */
 export const keptFolder = ({ value, secondValue, seed }: Partial<SweepPoint> & { readonly seed: number }): string[] => [
@@ -119,6 +138,7 @@ export function sweepReport(
   const report = runsOf(experiment, trials, results)
   const [first, second] = sweeps
   const seeds = [...new Set(trials.map(({ seed }) => seed))]
+  const [points, known] = [pointsOf(sweeps), report.runs.filter(run => !isUnknown(run))]
   const options = sweeps.map(({ path, values }) => `--sweep ${quoted(`${pathText(path)}=${values.join(',')}`)}`)
   return {
     format: 'mupib-sweep/1',
@@ -130,14 +150,32 @@ export function sweepReport(
     ...(second && { secondParameter: pathText(second.path), secondValues: second.values }),
     seeds,
     command: `${command} --seeds ${seeds.length} ${options.join(' ')}`,
-    medians: mediansOf(pointsOf(sweeps), report.runs),
-    means: byPoint(
-      pointsOf(sweeps),
-      report.runs.filter(run => !isUnknown(run)),
-      meanWithInterval,
-    ),
+    medians: mediansOf(points, report.runs),
+    // Student's interval can reach below zero, although times and counts cannot.
+    means: byPoint(points, known, values => meanWithInterval(values, values.some(one => one < 0) ? -Infinity : 0)),
+    differences: differencesOf(points, known),
   }
 }
+
+/** Pairs each run with the one that has the first value, and the same seed and second value. Sums up their differences. */
+function differencesOf(points: readonly SweepPoint[], runs: RunsReport['runs']): Means[] {
+  const isFirst = ({ value }: Partial<SweepPoint>): boolean => value === points[0]!.value
+  const pairs = Map.groupBy(runs, ({ seed, secondValue }) => `${seed} ${secondValue}`).values()
+  const differences = [...pairs].flatMap(paired => {
+    const first = paired.find(isFirst)
+    return first ? paired.map(run => ({ ...run, ...less(run, first) })) : []
+  })
+  return byPoint(
+    points.filter(point => !isFirst(point)),
+    differences,
+    meanWithInterval,
+  )
+}
+
+const less = (run: Quantities, other: Quantities): Partial<Quantities> =>
+  Object.fromEntries(
+    allQuantities.map(({ of }) => [of, run[of] === null || other[of] === null ? null : run[of] - other[of]]),
+  )
 
 /** Sums up each quantity over the runs of each point. */
 const byPoint = <T>(
@@ -154,10 +192,8 @@ const byPoint = <T>(
 export const mediansOf = (points: readonly SweepPoint[], runs: RunsReport['runs']): SweepReport['medians'] =>
   byPoint(points, runs, values => percentile(values, 0.5) ?? null)
 
-function meanWithInterval(values: readonly number[]): Mean | null {
+function meanWithInterval(values: readonly number[], floor = -Infinity): Mean | null {
   const [low = null, high = null] = intervalOf(values) ?? []
-  // Student's interval can reach below zero, although times and counts cannot.
-  const floor = values.some(value => value < 0) ? Number.NEGATIVE_INFINITY : 0
   return values.length === 0
     ? null
     : { mean: meanOf(values), low: low && Math.max(floor, low), high, seeds: values.length }
@@ -165,11 +201,14 @@ function meanWithInterval(values: readonly number[]): Mean | null {
 
 /** Rounds a figure for a table. Shares need more digits than the rest. */
 export const figureText = (value: number | null): string =>
-  value === null ? '' : String(rounded(value, value < 1 ? 3 : 1))
+  value === null ? '' : String(rounded(value, Math.abs(value) < 1 ? 3 : 1))
 
 /** Formats a mean with its interval, as in "39.5 ± 2.1". */
 export const meanText = (of: Mean | null): string =>
   of === null ? '' : `${figureText(of.mean)}${of.high === null ? '' : ` ± ${figureText(of.high - of.mean)}`}`
+
+export const differencesTitle = ({ parameter, values }: SweepReport): string =>
+  `Differences from ${parameter}=${values[0]}, paired by seed, with 95 % intervals`
 
 /** Charts draw a run whose outcome is unknown as a cross, and leave it out of their lines. */
 export const isUnknown = ({ outcome }: RunsReport['runs'][number]): boolean => outcome === 'unknown'

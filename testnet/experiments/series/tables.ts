@@ -5,7 +5,7 @@ import { csv } from '../../../node/platform/runtime/csv.ts'
 import { bandwidthPattern, bytesPerSecondOf } from '../../network/fault-proxy/geography.ts'
 import type { Measures, RunResult, RunsReport } from '../measures.ts'
 import type { Quantity } from './quantities.ts'
-import { type SweepPoint, type SweepReport, sweptColumns } from './sweep.ts'
+import { type Means, type SweepPoint, type SweepReport, sweptColumns } from './sweep.ts'
 import { millisecondsOf } from './sweep-picture.ts'
 
 type Figures = Readonly<Record<string, string | number | null | undefined>>
@@ -127,10 +127,10 @@ export const runsCsv = (report: RunsReport): string =>
   )
 
 /** Returns a line for each point of a sweep and each quantity that it gave, named like its column in `runs.csv`. */
-export const meansCsv = (report: SweepReport): string =>
+export const meansCsv = (report: SweepReport, means: readonly Means[] = report.means): string =>
   tableOf(
     report,
-    report.means.flatMap(point =>
+    means.flatMap(point =>
       Object.entries(runColumns(point)).flatMap(([quantity, mean]) =>
         mean instanceof Object ? [[point, { quantity, ...mean }] as const] : [],
       ),
