@@ -39,3 +39,10 @@ test('a worker that cannot start fails the work', async () => {
 test('a worker that dies is reported with its order, which repeats the failure', async () => {
   await expect(runOnCores(worker, [doubled(-7)])).rejects.toThrow(/has failed at .*value: -7/)
 })
+
+test('a worker that is killed is reported with the signal, and not as a bug', async () => {
+  await expect(runOnCores(worker, [doubled(-9)])).rejects.toMatchObject({
+    code: 'stopped',
+    message: expect.stringContaining('SIGKILL'),
+  })
+})

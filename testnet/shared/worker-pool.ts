@@ -46,6 +46,17 @@ export interface CoreWork<Order, Answer> {
   readonly signal?: AbortSignal | undefined
 }
 
+/** A worker that somebody has killed shows no bug. One that crashes, as with SIGABRT, does. */
+function failureOf(task: string, cause: Error & { readonly signal?: NodeJS.Signals | null }): MupibError {
+  const { signal, message } = cause
+  if (signal === 'SIGKILL' || signal === 'SIGTERM')
+    return new MupibError('stopped', `a working process was ended by ${signal}`, {
+      hint: 'repeat the command; if the system has run out of memory, use fewer processes or a smaller network',
+      cause,
+    })
+  return new MupibError('bug', `a working process has failed at ${task}: ${signal ?? message}`, { cause })
+}
+
 /**
  * Hands out orders one by one to workers on all cores. All workers have ended when the promise settles. Rejects with the
  * signal's reason if that aborts.
@@ -64,13 +75,23 @@ export async function streamOnCores<Order, Answer>(file: URL, work: CoreWork<Ord
     idleTimeout: patienceMs,
     terminateTimeout: patienceMs,
   })
+  const watched = new WeakSet<object>()
+  /** Runs an order. Tinypool's error for a dead worker lacks the signal, so each new worker gets a listener that adds it. */
+  const run = (order: Order): Promise<Answer> => {
+    const answer = pool.run(order)
+    for (const worker of pool.threads.filter(one => !watched.has(one))) {
+      const child = (worker as unknown as { process: ChildProcess }).process
+      child.prependOnceListener('error', error => Object.assign(error, { signal: child.signalCode }))
+      watched.add(worker)
+    }
+    return answer
+  }
   let given = 0
   const serve = async (): Promise<void> => {
     for (let order = work.next(); order !== undefined; order = work.next()) {
       const number = given++
-      const answer = await pool.run(order).catch(cause => {
-        const task = inspect(order, { breakLength: Number.POSITIVE_INFINITY }).slice(0, 300)
-        throw new MupibError('bug', `a working process has failed at ${task}: ${cause.message}`, { cause })
+      const answer = await run(order).catch(cause => {
+        throw failureOf(inspect(order, { breakLength: Number.POSITIVE_INFINITY }).slice(0, 300), cause)
       })
       work.onAnswer(answer, number)
     }
@@ -78,7 +99,7 @@ export async function streamOnCores<Order, Answer>(file: URL, work: CoreWork<Ord
   try {
     // The pool emits an error if a worker dies before it has taken an order.
     const served = new Promise((resolve, reject) => {
-      pool.on('error', reject)
+      pool.on('error', cause => reject(failureOf('its start', cause)))
       Promise.all(Array.from({ length: jobs }, serve)).then(resolve, reject)
     })
     await (signal ? unlessAborted(signal, served) : served)
