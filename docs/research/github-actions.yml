@@ -7,9 +7,9 @@ jobs:
     container: node:26
     strategy: { fail-fast: false, matrix: { i: [1, 2, 3, 4] } }
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
       - run: npm ci && npx mupib experiment run my.yaml --seeds 1000 --shard ${{ matrix.i }}/4 --out out
-      - uses: actions/upload-artifact@v5
+      - uses: actions/upload-artifact@v7
         if: always()
         with: { name: "shard-${{ matrix.i }}", path: out }
   report:
@@ -18,9 +18,9 @@ jobs:
     runs-on: ubuntu-latest
     container: node:26
     steps:
-      - uses: actions/checkout@v5
-      - uses: actions/download-artifact@v5
-      - run: npm ci && npx mupib experiment run my.yaml --seeds 1000 --merge shard-* --out out --junit junit.xml
-      - uses: actions/upload-artifact@v5
+      - uses: actions/checkout@v7
+      - uses: actions/download-artifact@v8
+      - run: npm ci && npx mupib experiment run my.yaml --seeds 1000 --merge shard-* --out out --junit out/junit.xml
+      - uses: actions/upload-artifact@v7
         if: always()
-        with: { name: report, path: "out\njunit.xml" }
+        with: { name: report, path: out }

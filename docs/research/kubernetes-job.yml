@@ -12,7 +12,9 @@ spec:
   podFailurePolicy:
     rules:
       - { action: Ignore, onPodConditions: [{ type: DisruptionTarget }] }
-      - { action: FailIndex, onExitCodes: { operator: In, values: [1, 2, 4] } }
+      # A shard exits with 1 both if a run has failed and if it was interrupted, so it is repeated. After a failed run, the
+      # repeat only reads the stored results.
+      - { action: FailIndex, onExitCodes: { operator: In, values: [2, 4] } }
   template:
     spec:
       restartPolicy: Never

@@ -3,7 +3,10 @@ import * as fs from 'node:fs'
 import * as os from 'node:os'
 import * as path from 'node:path'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest'
+import { parse } from 'yaml'
+import { bundle } from '../../cli/own-code/bundle.ts'
 import { run } from '../../cli/testing/in-process.ts'
+import { codeDigest } from './batch.ts'
 
 const [home, before] = [fs.mkdtempSync(path.join(os.tmpdir(), 'mupib-batch-')), process.cwd()]
 const check = 'export default ({ validators }) => validators.slice(4).map(name => "<" + name + `> & "more"\\0`)'
@@ -39,7 +42,9 @@ describe('a sweep', { timeout: 120_000 }, () => {
 
   it('is merged from its shards into the files of one run, but not while a shard is missing', async () => {
     expect((await mupib(`${sweep} --out whole --junit whole.xml`)).exitCode).toBe(1)
-    for (const index of [0, 1]) await mupib(`${sweep} --shard ${index}/2 --out shard${index}`)
+    for (const index of [0, 1])
+      await mupib(`${sweep} --shard ${index}/2 --out shard${index} --junit shard${index}/junit.xml`)
+    expect(read('shard0/junit.xml')).toContain('tests="2"')
     fs.copyFileSync('whole.xml', 'merged.xml')
     expect(await refusalOf(`${sweep} --merge shard1 --out merged --junit merged.xml`)).toMatchObject({
       code: 'bad_input',
@@ -53,9 +58,11 @@ describe('a sweep', { timeout: 120_000 }, () => {
   })
 
   it("has a test case for each run, in which a check's words stay text", () => {
-    expect(read('whole.xml')).toContain('<testsuite name="tiny" tests="4" failures="2" errors="0" skipped="0">')
-    expect(read('whole.xml')).toContain(
-      'name="network.validators=5, seed 2"><failure message="expected: few: &lt;v5&gt; &amp; &quot;more&quot;\\u{0}">',
+    const xml = read('whole.xml').replaceAll(/time="(?!0\.000)\d+\.\d{3}"/g, 'TIME')
+    expect(xml).toContain('<testsuites tests="4" failures="2" errors="0" TIME>')
+    expect(xml).toContain('<testsuite name="tiny" tests="4" failures="2" errors="0" TIME skipped="0">')
+    expect(xml).toContain(
+      'name="network.validators=5, seed 2" TIME><failure message="expected: few: &lt;v5&gt; &amp; &quot;more&quot;\\u{0}">',
     )
   })
 
@@ -89,6 +96,15 @@ describe('a sweep', { timeout: 120_000 }, () => {
   })
 })
 
+it('takes copies of a file in two folders for the same code, although each knows its place', async () => {
+  const digestIn = async (folder: string) => {
+    fs.mkdirSync(folder)
+    fs.writeFileSync(`${folder}/own.js`, 'export default () => [import.meta.url, import.meta.dirname]')
+    return codeDigest([await bundle('check', 'own.js', folder), await bundle('cheat', 'own.js', folder)])
+  }
+  expect(await digestIn('here')).toBe(await digestIn('there'))
+})
+
 it('keeps what is finished when a simulation spins, and begins anew once its file is edited', async () => {
   const printed = vi.spyOn(process.stderr, 'write').mockImplementation(text => {
     if (String(text) === 'spinning\n') process.listeners('SIGTERM').at(-1)('SIGTERM')
@@ -102,10 +118,14 @@ it('keeps what is finished when a simulation spins, and begins anew once its fil
     tiny('spins', '').replace('consensus', 'consensus, byzantine: { v4: { file: ./spins.js } }'),
   )
   const both = 'experiment run calm.yaml spins.yaml'
-  expect(await refusalOf(both)).toMatchObject({
+  const { exitCode, errors } = await mupib(both)
+  expect(JSON.parse(errors).error).toMatchObject({
     code: 'stopped',
     hint: expect.stringContaining('all-simulated keeps the finished runs (1)'),
   })
+  const job = parse(read(path.join(import.meta.dirname, '../../docs/research/kubernetes-job.yml')))
+  const final = job.spec.podFailurePolicy.rules.find(({ action }) => action === 'FailIndex').onExitCodes.values
+  expect(final, 'the shipped Job repeats a shard that was interrupted').not.toContain(exitCode)
   fs.writeFileSync('spins.js', 'export default () => honest => honest')
   expect(JSON.parse((await mupib(both)).output).experiments).toMatchObject([
     { experiment: 'calm' },

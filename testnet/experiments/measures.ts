@@ -47,6 +47,7 @@ export interface Measures {
 /** What is kept of one of many runs. */
 export interface RunResult {
   readonly measures: Measures
+  readonly durationMs: number
   readonly series: ExperimentReport['series']
   readonly environment: Environment
   readonly hasProbes: boolean
@@ -127,6 +128,7 @@ function measuresOf(report: ExperimentReport): Measures {
 
 export const resultOf = (report: ExperimentReport): RunResult => ({
   measures: measuresOf(report),
+  durationMs: report.durationMs,
   series: report.series,
   environment: report.environment,
   hasProbes: hasProbes(report.manifest),

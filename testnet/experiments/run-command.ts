@@ -1,8 +1,8 @@
 // The work of `experiment run`: one run, or a batch of them over seeds, a sweep or several experiments, with its report.
-import { cpSync, lstatSync, rmSync } from 'node:fs'
+import { cpSync, lstatSync, mkdirSync, rmSync } from 'node:fs'
 import * as path from 'node:path'
 import type { Output } from '../../cli/terminal/output.ts'
-import { checkNotInput, writeOutput } from '../../cli/terminal/output-paths.ts'
+import { checkNotInput, outputFile, writeOutput } from '../../cli/terminal/output-paths.ts'
 import { statOf, writeAtomic } from '../../node/platform/runtime/files.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { toJson } from '../../proto/formatting.ts'
@@ -62,14 +62,20 @@ function refuse(message: string, hint: string): never {
   throw new MupibError('usage', message, { hint })
 }
 
+/** Checks the file of `--junit`, and removes it: if this command ends with an error, CI must not find an earlier result. */
+function clearJunit(given: string, out: string | undefined, inputs: readonly string[]): void {
+  const isInOut = out !== undefined && path.resolve(given).startsWith(path.resolve(out) + path.sep)
+  // The command creates that folder, and `--out` has checked that it may.
+  if (isInOut && !statOf(path.dirname(given))) return
+  const file = outputFile(given)
+  for (const input of inputs) checkNotInput([file], input)
+  if (lstatSync(file, { throwIfNoEntry: false })?.isFile()) rmSync(file)
+}
+
 /** Runs what the command line asks for, prints the report, and returns its outcome. Throws `usage` and `bad_input`. */
 export function runWanted(names: readonly string[], options: RunOptions, output: Output, signal: AbortSignal) {
-  const { all = false, simulated, real, basePort, seed, seeds = 1, sweep, junit } = options
-  if (junit) {
-    for (const input of [...names, ...options.check]) checkNotInput([junit], input)
-    // If this command ends with an error, CI must not take the file of an earlier run for its result.
-    if (lstatSync(junit, { throwIfNoEntry: false })?.isFile()) rmSync(junit)
-  }
+  const { all = false, simulated, real, basePort, seed, seeds = 1, sweep, junit, out } = options
+  if (junit !== undefined) clearJunit(junit, out, [...names, ...options.check])
   const isSeveral = all || names.length > 1
   if (names.length > 0 === all)
     refuse('name the experiments to run, or use --all for those that ship', 'mupib experiment list shows what there is')
@@ -95,11 +101,15 @@ function nameOf({ options: { sweep } }: Plan, { value, secondValue, seed }: Tria
 
 /** Returns the runs as test cases, and writes them to the file of `--junit`. */
 function writeCases(plan: Plan, done: readonly Done[]): TestCase[] {
-  const cases = done.map(({ order, result: { measures } }) => {
+  const cases = done.map(({ order, result: { measures, durationMs } }) => {
     const [{ experiment, command }, { outcome, reasons, warnings }] = [order, measures]
-    return { experiment, name: nameOf(plan, order), outcome, reasons, warnings, command }
+    return { experiment, name: nameOf(plan, order), outcome, reasons, warnings, command, durationMs }
   })
-  if (plan.options.junit) writeOutput(plan.options.junit, junitOf(cases))
+  const { junit } = plan.options
+  if (junit) {
+    mkdirSync(path.dirname(junit), { recursive: true })
+    writeOutput(junit, junitOf(cases))
+  }
   return cases
 }
 
