@@ -70,15 +70,8 @@ const isScalar = ({ inner }: { readonly inner: z.core.$ZodType }): boolean =>
 /** True if one value stands at the path, which a sweep can vary. */
 export const isScalarAt = (path: Path): boolean => schemasAt(path).some(schema => isScalar(bare(schema)))
 
-function isList(schema: z.core.$ZodType): boolean {
-  const { inner } = bare(schema)
-  return inner instanceof z.ZodUnion
-    ? inner.options.some(isList)
-    : inner instanceof z.ZodArray || inner instanceof z.ZodTuple
-}
-
-/** True if a list stands at the path. */
-export const isListAt = (path: Path): boolean => schemasAt(path).some(isList)
+/** True if a list stands at the path, or a map whose keys the user chooses. */
+export const isCollectionAt = (path: Path): boolean => schemasAt([...path, 0]).length > 0
 
 const minuteMs = 60_000
 const secondMs = 1_000

@@ -19,6 +19,7 @@ describe('parameterPath', () => {
     ['faults', ['phases', 'faults']],
     ['network.delay', ['network', 'delay']],
     ['expect.recoversIn', ['expect', 'recoversIn']],
+    ['network.byzantine', ['network', 'byzantine']],
     ['network.byzantine.v4', ['network', 'byzantine', 'v4']],
     ['faults[0].delay.by', ['faults', 0, 'delay', 'by']],
     ['faults.1.kill.nodes', ['faults', 1, 'kill', 'nodes']],
@@ -31,7 +32,6 @@ describe('parameterPath', () => {
     ['validator', 'did you mean validators?'],
     ['early', 'did you mean early.share?'],
     ['network', expect.stringMatching(/^one of scope, validators, .*twoVendors, warmUp/)],
-    ['network.byzantine', expect.stringMatching(/^one of /)],
     ['faults[0].delay', expect.stringMatching(/^one of /)],
   ])('%s is none', (name, hint) => {
     expect(() => parameterPath(name)).toThrow(expect.objectContaining({ code: 'usage', hint }))

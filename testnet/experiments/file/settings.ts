@@ -6,7 +6,7 @@ import type { Experiment } from '../library.ts'
 import { keysAsWritten } from './aliases.ts'
 import { nearest } from './nearest.ts'
 import { parseManifest } from './parse.ts'
-import { isListAt, isScalarAt, keysAt, type Path, pathText } from './schema.ts'
+import { isCollectionAt, isScalarAt, keysAt, type Path, pathText } from './schema.ts'
 
 /** A place in an experiment file and the value that it is to have, as text. */
 export interface Setting {
@@ -31,7 +31,8 @@ export function parameterPath(name: string): Path {
   const written = name.split(/\.|\[|\]\.?/).filter(part => part !== '')
   const path = written.map((part, at) => (/^\d+$/.test(part) && written[at - 1] !== 'verdicts' ? Number(part) : part))
   const full = homes.map(home => [...home, ...path])
-  const found = [path, ...full].find(one => isScalarAt(one) || isOwnSetting(one)) ?? [path, ...full].find(isListAt)
+  const found =
+    [path, ...full].find(one => isScalarAt(one) || isOwnSetting(one)) ?? [path, ...full].find(isCollectionAt)
   if (found) return found
   const inner = full.flatMap(keysAt).map(key => `${name}.${key}`)
   const close = inner.join(' or ') || nearest(name, shortNames())
