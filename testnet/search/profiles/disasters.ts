@@ -90,26 +90,27 @@ export function withWalletsAtExpiredBank(random: Random, manifest: Manifest): Ma
   })
 }
 
-/** Milliseconds from one power loss of all to the next. */
-const blackoutMs = 5_000
-
 /**
- * All processes lose their power at once, twice, and wallets fail with them. Writes are slow, so that the loss interrupts
- * some. The bank usually comes back last, so that the run can ask the auditors what it has confirmed (promises.ts).
+ * All processes lose their power at once, and wallets fail with them. Writes are slow, so that the loss interrupts some.
+ * The bank usually comes back last, so that the run can ask the auditors what it has confirmed (promises.ts).
  */
-export function withBlackouts(random: Random, manifest: Manifest): Manifest {
-  const faultsMs = 2 * blackoutMs
-  const blackouts = [0, blackoutMs].flatMap((from): Fault[] => {
-    const when = { at: from + random.between(1_000, 2_000), lasts: random.pick([60, 500]), every: undefined }
-    const lateBank: Fault[] = random.chance(0.8) ? [{ ...when, lasts: 2_500, action: 'kill', nodes: ['bank'] }] : []
-    return [{ ...when, action: 'powerLoss', nodes: ['all'] }, { ...when, action: 'failWallets' }, ...lateBank]
-  })
+export function withBlackout(random: Random, manifest: Manifest): Manifest {
+  const { phases } = manifest
+  const when = { ...once, at: random.between(800, 2_000), lasts: random.pick([60, 500]) }
+  const lateBank: Fault = { ...when, lasts: 2_000, action: 'kill', nodes: ['bank'] }
   const booking: Fault = { ...once, at: 0, action: 'bookByHand' }
-  const slow: Fault = { ...once, at: 0, action: 'slowDisk', nodes: ['bank', 'auditor'], by: random.pick([20, 150]) }
+  const faults: Fault[] = [
+    booking,
+    booking,
+    { ...once, at: 0, action: 'slowDisk', nodes: ['bank', 'auditor'], by: random.pick([20, 150]) },
+    { ...when, action: 'powerLoss', nodes: ['all'] },
+    { ...when, action: 'failWallets' },
+    ...(random.chance(0.8) ? [lateBank] : []),
+  ]
   return {
     ...manifest,
-    phases: { ...manifest.phases, faults: faultsMs },
-    faults: [...onceEach(everydayOf(manifest), manifest.phases.faults), booking, booking, slow, ...blackouts],
+    phases: { ...phases, faults: Math.max(phases.faults, when.at + lateBank.lasts!) },
+    faults: [...onceEach(everydayOf(manifest), phases.faults), ...faults],
   }
 }
 
