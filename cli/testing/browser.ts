@@ -50,8 +50,10 @@ class Chromium {
   readonly #waiting = new Map<number, { resolve(result: Json): void; reject(error: Error): void }>()
   #sent = 0
 
-  constructor() {
+  constructor(preferences: Json) {
     this.#folder = fs.mkdtempSync(path.join(os.tmpdir(), 'mupib-browser-'))
+    fs.mkdirSync(path.join(this.#folder, 'Default'))
+    fs.writeFileSync(path.join(this.#folder, 'Default/Preferences'), JSON.stringify(preferences))
     this.#process = spawn(chromium!, ['--remote-debugging-pipe', ...chromiumFlags, `--user-data-dir=${this.#folder}`], {
       stdio: ['ignore', 'ignore', 'ignore', 'pipe', 'pipe'],
     })
@@ -113,8 +115,9 @@ export class Browser {
     this.requests = chromium.requests
   }
 
-  static open(width = 1_280): Promise<Browser> {
-    return Browser.#openTab(new Chromium(), width)
+  /** `preferences` are what a person chooses in the browser's settings, in the form of a profile's file `Preferences`. */
+  static open(width = 1_280, preferences: Json = {}): Promise<Browser> {
+    return Browser.#openTab(new Chromium(preferences), width)
   }
 
   /** Opens another tab in a window of its own, so that both are visible. */

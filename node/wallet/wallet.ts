@@ -273,6 +273,11 @@ export class WalletCore {
     }
   }
 
+  /** Returns a page of the account's statement, from after an entry. Throws what asking the bank throws. */
+  statement(after: number, limits?: CallLimits): Promise<unknown> {
+    return this.#context.parties.bank(this.home.own.bank, bankRequests.statement({ after }), limits)
+  }
+
   /**
    * Throws if the bank is unreachable or refuses this wallet, as it does for a wrong clock. Commands call this first,
    * because an order or a return cannot be cancelled once it is begun, and would tie up money meanwhile.

@@ -3,6 +3,10 @@
 //
 // Servers log URLs, so no URL holds a pass. The wallet shows its pass in a header and gets a ticket, which works once. The
 // browser brings the ticket in the page's query, and gets the pass as a cookie.
+//
+// A pass is useless if the browser blocks the site's cookies, and only the site can find that out. It tells the wallet in
+// its link, as `#pay=URL&cookies=kept` or `blocked`. If the link says neither and the terms have `extra.pass.checksCookies`,
+// the wallet sends the browser to the page with `cookieCheckTicket` before it pays.
 import { bytesOfHex, toHex } from '../bytes.ts'
 import type { Digest } from '../crypto/hash.ts'
 import { FieldReader } from '../field-reader.ts'
@@ -31,6 +35,8 @@ export const passHeaders = {
   movedTo: 'mupib-moved-to',
 } as const
 
+export const cookieCheckTicket = 'check-cookies'
+
 /** Returns the address at which the paywall takes a ticket, and then sends the browser on to `url`. */
 export const urlWithTicket = (url: string, ticket: string): string =>
   `${url}${url.includes('?') ? '&' : '?'}mupib-ticket=${encodeURIComponent(ticket)}`
@@ -43,7 +49,7 @@ export function splitOffTicket(url: string): { readonly url: string; readonly ti
 
 export const withPassSeconds = (requirements: Requirements, seconds: number): Requirements => ({
   ...requirements,
-  extra: { ...requirements.extra, pass: { seconds } },
+  extra: { ...requirements.extra, pass: { seconds, checksCookies: true } },
 })
 
 /** Returns for how long a payment opens the page; 0 if it brings no pass. Throws `malformed`. */
@@ -51,6 +57,10 @@ export function passSecondsOf({ extra }: Requirements): number {
   const terms = new FieldReader(extra, 'the terms of payment', 'malformed')
   return terms.has('pass') ? terms.object('pass').integer('seconds', 0, 2 ** 32) : 0
 }
+
+/** Returns whether the site takes `cookieCheckTicket`. Throws `malformed`. */
+export const checksCookies = ({ extra }: Requirements): boolean =>
+  new FieldReader(extra, 'the terms of payment', 'malformed').object('pass').boolean('checksCookies', false)
 
 const noBody = new Uint8Array()
 

@@ -62,7 +62,7 @@ describe.skipIf(!chromium)(`the wallet's page${chromiumNote}`, { timeout: 120_00
   }
 
   /** Starts a network and a site. A reader has applied for an account. */
-  async function applied() {
+  async function applied(given) {
     // The page reads the clocks of bank and auditor, at a route that only their commands add.
     const serving = vi.spyOn(BankWorld.prototype, 'serve').mockImplementation(function (name, server) {
       if (name === 'bank') addTimeRoute(server, identityOf(this.bank.home))
@@ -92,19 +92,20 @@ describe.skipIf(!chromium)(`the wallet's page${chromiumNote}`, { timeout: 120_00
     })
     await once(server.listen(0, '127.0.0.1'), 'listening')
     onTestFinished(() => void server.close().closeAllConnections())
-    const reader = await newTab()
+    const reader = given ?? (await newTab())
     await reader.tab.goto(wallet)
     await reader.clicks('Open an account')
     const [reference] = /RF[\w ]+/.exec(await reader.sees('Reference'))
-    const opens = (path, who = reader) =>
-      who.tab.goto(`${wallet}#pay=${encodeURIComponent(`http://localhost:${server.address().port}${path}`)}`)
+    const origin = `http://localhost:${server.address().port}`
+    const linkTo = path => `${wallet}#pay=${encodeURIComponent(origin + path)}`
+    const opens = (path, who = reader) => who.tab.goto(`${linkTo(path)}&cookies=kept`)
     const home = () => reader.tab.goto(wallet).then(() => reader.seesWallet())
-    return { ...joining, auditor, till, wallet, site, reader, reference, opens, home }
+    return { ...joining, auditor, till, wallet, site, reader, reference, origin, linkTo, opens, home }
   }
 
   /** Like `applied`, and the account is open with this many cents. */
-  async function admitted(amount = 500) {
-    const shop = await applied()
+  async function admitted(amount = 500, reader = undefined) {
+    const shop = await applied(reader)
     await shop.transfer({ amount, text: shop.reference })
     await shop.round()
     await shop.home()
@@ -222,20 +223,98 @@ describe.skipIf(!chromium)(`the wallet's page${chromiumNote}`, { timeout: 120_00
     expect(await home()).toContain('None. You can allow')
   })
 
-  it('lists what is refunded of a purchase, also while the bank is away', async () => {
+  it('shows refunds at the page, in the spending of a day and among the purchases, also while the bank is away', async () => {
     const { reader, site, till, opens, home } = await admitted()
     for (const path of ['/kept', '/part', '/whole']) {
       await opens(path)
+      if (path === '/whole') await reader.clicks(allowing)
       await reader.confirms()
       await reader.sees('The article')
     }
     const [, part, whole] = site.sales
     for (const { payment } of [part, whole, whole]) await till.refund(payment, { amount: 1 })
+    await opens('/whole')
+    const question = await reader.isAsked()
+    expect(question).toContain('The seller has refunded this page')
+    expect(question).not.toContain('You have paid')
+    expect(await reader.fits('refunded-page')).toBe(true)
+    expect(await home()).toContain('with or without asking: 0.03 EUR. Another 0.03 EUR was refunded')
     const listed = /\/whole.*0.02 EUR\s+refunded.*\/part.*0.02 EUR\s+0.01 EUR refunded.*\/kept.*0.02 EUR\s+If this/s
     expect(await home()).toMatch(listed)
     expect(await reader.fits('refunded')).toBe(true)
     await reader.tab.call('Network.setBlockedURLs', { urls: ['*/account', '*/refunds*'] })
     expect(await home()).toMatch(listed)
+  })
+
+  it('says first that the account is closed and where its money went, and asks for no transfer or payment', async () => {
+    const { reader, operate, opens, home } = await admitted()
+    const [, name] = /Write it down now: (\S+)/.exec(await reader.seesWallet())
+    await operate('bank', 'debit', name, '500', '--reference', 'by hand')
+    await operate('bank', 'close', name, '--reason', 'case 17')
+    await reader.clicks('Add money')
+    expect(await reader.sees('Your account is closed')).not.toContain('IBAN')
+    await opens('/first')
+    expect(await reader.sees('Your account is closed')).not.toContain('Pay ')
+    expect(await reader.fits('closed-paying')).toBe(true)
+    const closed = /Your wallet\s+Your account is closed.*Paid out.*-5.00 EUR\s+Paid in by transfer.*\s5.00 EUR/s
+    expect(await home()).toMatch(closed)
+    expect(await reader.seesWallet()).not.toMatch(/Add money|runs out|case 17/)
+    expect(await reader.fits('closed')).toBe(true)
+    await reader.tab.call('Network.setBlockedURLs', { urls: ['*/account'] })
+    expect(await home()).toMatch(closed)
+    await reader.tab.call('Network.setBlockedURLs', { urls: [] })
+    await operate('bank', 'open', name, '--reason', 'a mistake')
+    await operate('bank', 'freeze', name, '--reason', 'case 18')
+    await opens('/first')
+    await reader.sees('Your bank has frozen your account')
+    expect(await home()).toContain('Add money')
+  })
+
+  it("pays on no way in while the browser's settings block the site's cookies, or all data", async () => {
+    const [allow, block] = [1, 2]
+    const cookies = { '127.0.0.1,*': { setting: allow } }
+    const profile = {
+      default_content_setting_values: { cookies: block },
+      content_settings: { exceptions: { cookies } },
+    }
+    const reader = new Reader(await Browser.open(360, { profile }))
+    onTestFinished(() => reader.tab.close())
+    const { site, origin, wallet, linkTo } = await admitted(500, reader)
+    const isBlocked = async () => {
+      expect(await reader.isAsked()).not.toContain('Pay 0.02')
+      await reader.clicks('Continue')
+      expect(await reader.sees('blocks the cookies of localhost')).not.toContain('Pay 0.02')
+    }
+    await reader.tab.goto(linkTo('/first'))
+    await isBlocked()
+    expect(await reader.fits('cookies-blocked')).toBe(true)
+    // Without scripts, the site's page cannot check, and shows its link.
+    await reader.tab.call('Emulation.setScriptExecutionDisabled', { value: true })
+    await reader.tab.goto(`${origin}/first`)
+    await reader.sees('Pay 0.02')
+    await reader.tab.call('Emulation.setScriptExecutionDisabled', { value: false })
+    await reader.clicks('Pay 0.02')
+    await isBlocked()
+    expect(site.sales).toEqual([])
+
+    // The same paywall and the same wallet, each under the other host name.
+    const allowed = `${origin.replace('localhost', '127.0.0.1')}/first#end`
+    const link = `${wallet}#pay=${encodeURIComponent(allowed)}`
+    await reader.tab.goto(link)
+    await reader.sees('Continue')
+    expect(await reader.fits('cookies-unchecked')).toBe(true)
+    await reader.clicks('Continue')
+    await reader.sees('Pay 0.02')
+    expect(await reader.tab.read('location.href')).toBe(link)
+    await reader.confirms()
+    await reader.sees('The article')
+    expect([await reader.tab.read('location.href'), site.sales.length]).toEqual([allowed, 1])
+
+    for (const address of [wallet, link]) {
+      await reader.tab.goto(address.replace('127.0.0.1', 'localhost'))
+      expect(await reader.sees('does not let your wallet keep data')).not.toContain('Open an account')
+    }
+    expect(await reader.fits('data-blocked')).toBe(true)
   })
 
   it('tells money that is set aside from money that is missing', async () => {

@@ -119,7 +119,7 @@ describe.skipIf(!chromium)(`the wallet's page${chromiumNote}`, { timeout: 180_00
       )
       const who = new Reader(await browser.openTab(360))
       await who.has(loggingAs(name))
-      const opens = id => who.tab.goto(`${wallet}#pay=${encodeURIComponent(`${site}/${id}`)}`)
+      const opens = id => who.tab.goto(`${wallet}#pay=${encodeURIComponent(`${site}/${id}`)}&cookies=kept`)
       return Object.assign(who, { name, wallet, opens })
     }
     joiner = await person('joiner', serverOf(await pageFiles(pageSettings(files.dir))))

@@ -90,7 +90,7 @@ describe.skipIf(!chromium)(`a person in a browser${chromiumNote}`, { timeout: 12
 
   /** Returns the prices of the sales at a path. */
   const sold = path => sales.filter(({ item }) => item.split(' ')[1] === path).map(({ price }) => price)
-  const linkTo = url => `${shop.wallet}#pay=${encodeURIComponent(url)}`
+  const linkTo = url => `${shop.wallet}#pay=${encodeURIComponent(url)}&cookies=kept`
   const cents = (text, name) => Number(new RegExp(`${name}\\s+([\\d.]+) EUR`).exec(text)[1].replace('.', ''))
 
   async function home() {
@@ -275,7 +275,7 @@ describe.skipIf(!chromium)(`a person in a browser${chromiumNote}`, { timeout: 12
     await mupib('bank', 'deposit', 'other', '2', '--dir', files.dir)
     await otherTill.refund(sales.at(-1).payment)
     await reader.follows(url)
-    expect(await reader.isAsked()).toContain('refunded')
+    expect(await reader.isAsked()).toContain('The seller has refunded this page')
   })
 
   it('buys a page of another server through `vendor paywall`', async () => {
@@ -527,14 +527,15 @@ describe.skipIf(!chromium)(`a person in a browser${chromiumNote}`, { timeout: 12
     await reader.copiesStore('back')
     await browser.call('Network.clearBrowserCookies')
     await reader.follows(`${honest}/a/forgotten`)
-    expect(await reader.isAsked()).toContain('This browser has gone back to older data')
+    expect(await reader.isAsked()).toContain('You may pay for this page twice')
     expect(await reader.fits('old-copy')).toBe(true)
     expect(sold('/a/forgotten')).toEqual([2])
     await reader.confirms()
     await reader.reads(`${honest}/a/forgotten`)
     await reader.follows(`${honest}/a/after-rollback`)
     await reader.isAsked()
-    expect(cents(await settledHome(), 'Probably spent')).toBe(2)
+    expect(await settledHome()).toMatch(/Probably spent\s+0.02 EUR\s+This browser has gone back.*no new charge/)
+    expect(await reader.fits('probably-spent')).toBe(true)
   })
 
   it('has lost nothing and spent no token twice after all that', async () => {
@@ -571,6 +572,7 @@ describe.skipIf(!chromium)(`a person in a browser${chromiumNote}`, { timeout: 12
     await reader.confirms()
     await reader.clicks('Set up a wallet')
     await reader.clicks('Get a wallet with play money')
+    await reader.clicks('Continue')
     await reader.confirms()
     await reader.reads(`${honest}/a/cleared`)
   })
@@ -644,7 +646,7 @@ describe.skipIf(!chromium)(`a person in a browser${chromiumNote}`, { timeout: 12
     expect(shutOut.match(/has been replaced/g)).toHaveLength(1)
     expect(shutOut).not.toMatch(/Move |Try again|does not answer/)
     expect(await reader.fits('replaced')).toBe(true)
-    await browser.goto(`${wallet}#pay=${encodeURIComponent(url.replace('joined', 'shut-out'))}`)
+    await browser.goto(`${wallet}#pay=${encodeURIComponent(url.replace('joined', 'shut-out'))}&cookies=kept`)
     await reader.confirms()
     await reader.sees('has been replaced')
 

@@ -2,11 +2,13 @@
 // certificate. Each site has a daily budget of its own, so no site can use up another's.
 //
 // The wallet asks even at an allowed site if the reader comes from elsewhere, has tried to buy that page before, or has
-// not confirmed a payment there for three days. Purchases with a click count against the day's budget too.
+// not confirmed a payment there for three days. Purchases with a click count against the day's budget too, and so do
+// refunded ones, because the site decides on refunds.
 //
 // Limit: A browser does not tell the wallet's page of redirects. So whoever can put a link on a site that the reader
 // has allowed can make a click on it buy one page of that site, within its allowance.
 import type { WalletCore } from '../../../node/wallet/wallet.ts'
+import { refundedOf } from './account.ts'
 import type { Session } from './session.ts'
 import { settings } from './settings.ts'
 import { type Allowance, type PageStore, withStore } from './store.ts'
@@ -45,19 +47,22 @@ export function setAllowance(store: PageStore, seller: Seller, maxPrice?: bigint
 export const endAllowance = (seller: Seller): Promise<void> => withStore(store => setAllowance(store, seller))
 
 /** Returns what a site has got in the last day, with or without a click. Payments count until the auditor rejects them. */
-export async function spentAt({ state }: WalletCore, site: string): Promise<bigint> {
-  let spent = 0n
-  for await (const entry of state.store.newest(Number.POSITIVE_INFINITY)) {
+export async function paidAt({ wallet, store }: Session, site: string): Promise<{ paid: bigint; refunded: bigint }> {
+  const sums = { paid: 0n, refunded: 0n }
+  for await (const entry of wallet.state.store.newest(Number.POSITIVE_INFINITY)) {
     if (entry.kind !== 'payment') continue
     if (entry.time < Date.now() - dayMs) break
-    if (entry.vendor.url === site && entry.state !== 'declined') spent += entry.payment.details.price
+    if (entry.vendor.url !== site || entry.state === 'declined') continue
+    sums.paid += entry.payment.details.price
+    sums.refunded += refundedOf(store, entry.digest)
   }
-  return spent
+  return sums
 }
 
 export type Verdict = 'allowed' | 'not_allowed' | 'dearer' | 'unconfirmed' | 'over_budget'
 
-export async function verdictOn({ wallet, store }: Session, seller: Seller, price: bigint): Promise<Verdict> {
+export async function verdictOn(session: Session, seller: Seller, price: bigint): Promise<Verdict> {
+  const { wallet, store } = session
   const allowance = allowanceOf(store, seller)
   if (!allowance) return 'not_allowed'
   if (price > allowance.maxPrice) return 'dearer'
@@ -65,5 +70,5 @@ export async function verdictOn({ wallet, store }: Session, seller: Seller, pric
   // An old copy has forgotten what was spent, and may have an allowance that the reader has ended.
   const restoredAt = wallet.restoration?.restoredAt ?? 0
   if (Date.now() < restoredAt + dayMs || allowance.confirmedAt <= restoredAt) return 'unconfirmed'
-  return (await spentAt(wallet, seller.site)) + price <= dailyBudgetOf(wallet) ? 'allowed' : 'over_budget'
+  return (await paidAt(session, seller.site)).paid + price <= dailyBudgetOf(wallet) ? 'allowed' : 'over_budget'
 }

@@ -1,9 +1,9 @@
 // The wallet's own page: balance, allowances and purchases.
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
-import { transferDetails } from './joining.ts'
-import { type Overview, openOverview, readOverview, removeSite, returnTokens } from './overview.ts'
+import { howToPayIn, type Overview, openOverview, readOverview, removeSite, returnTokens } from './overview.ts'
 import { Delay, Facts, Problem, Title, Transfer, useRepeat, useWork, Waiting, type Work } from './parts.tsx'
+import { ofAccounts } from './sentences.ts'
 import { settings } from './settings.ts'
 
 interface Shown {
@@ -23,6 +23,7 @@ const focus = (element: HTMLElement | null): void => element?.focus()
 function Balance({ overview, work }: Shown): JSX.Element {
   const { heard, inBrowser, waiting, probablySpent, expiry, topUp, isChecking } = overview
   const { inAccount = work.isBusy ? 'asking your bank…' : 'not known now', isShutOut } = heard
+  if (overview.isClosed) return <Facts of={{ 'In your account': inAccount }} />
   if (isShutOut) return <Facts of={{ 'In this browser': `${inBrowser}, which it can no longer spend` }} />
   return (
     <>
@@ -34,7 +35,13 @@ function Balance({ overview, work }: Shown): JSX.Element {
           'Probably spent': probablySpent,
         }}
       />
-      {heard.aboutAccount && <p class="notice">{heard.aboutAccount}</p>}
+      {probablySpent && (
+        <p class="notice">
+          This browser has gone back to older data. According to the auditor, {probablySpent} of the money in that data
+          has since paid for purchases that it does not list. This is no new charge.
+        </p>
+      )}
+      {heard.isFrozen && <p class="notice">{ofAccounts.frozen}</p>}
       {isChecking && (
         <p class="notice">
           This browser has gone back to older data. Your wallet is finding out how much of that money is left, which
@@ -84,6 +91,28 @@ function Allowances({ overview, work }: Shown): JSX.Element {
   )
 }
 
+function Bookings({ overview: { bookings } }: Pick<Shown, 'overview'>): JSX.Element {
+  return (
+    <section>
+      <h2>Deposits and payouts</h2>
+      {!bookings?.length && (
+        <p class="muted">{bookings ? 'None.' : 'Your bank has not listed them. Look again later.'}</p>
+      )}
+      <ul>
+        {bookings?.map(({ time, name, amount }, at) => (
+          <li key={at}>
+            <span>
+              {name}
+              <small>{timeOf(time)}</small>
+            </span>
+            <span class="price">{amount}</span>
+          </li>
+        ))}
+      </ul>
+    </section>
+  )
+}
+
 function Purchases({ overview: { purchases, hasOlder } }: Pick<Shown, 'overview'>): JSX.Element {
   return (
     <section>
@@ -111,7 +140,7 @@ function Purchases({ overview: { purchases, hasOlder } }: Pick<Shown, 'overview'
 }
 
 function PayingIn(): JSX.Element {
-  const { result, failure, isBusy } = useWork(transferDetails)
+  const { result, failure, isBusy } = useWork(howToPayIn)
   if (failure) return <Problem error={failure.error} />
   if (isBusy)
     return (
@@ -160,6 +189,11 @@ export function HomeView(): JSX.Element {
   return (
     <>
       <Title>Your wallet</Title>
+      {overview?.isClosed && (
+        <p role="alert" class="notice">
+          {ofAccounts.closed}
+        </p>
+      )}
       {error ? (
         <Problem error={error} retry={isShutOut ? undefined : () => work.run(openOverview)} />
       ) : (
@@ -174,9 +208,9 @@ export function HomeView(): JSX.Element {
             </p>
           )}
           <Balance overview={overview} work={work} />
-          <Allowances overview={overview} work={work} />
+          {overview.isClosed ? <Bookings overview={overview} /> : <Allowances overview={overview} work={work} />}
           <Purchases overview={overview} />
-          {!isShutOut && <Advice overview={overview} />}
+          {!isShutOut && !overview.isClosed && <Advice overview={overview} />}
         </div>
       )}
     </>

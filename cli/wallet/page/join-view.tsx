@@ -1,5 +1,6 @@
 // Shown until this browser has an account.
 import type { JSX } from 'preact'
+import type { MupibError } from '../../../proto/errors.ts'
 import { join, type Standing, standing, startOver } from './joining.ts'
 import { Delay, inFours, Problem, Title, Transfer, useRepeat, useWork, Waiting, WayBack, type Work } from './parts.tsx'
 import { settings } from './settings.ts'
@@ -86,6 +87,15 @@ export function WithAccount({ children }: { readonly children: JSX.Element }): J
   useRepeat(work, standing, result !== undefined && result.state !== 'admitted', askAgainMs)
   if (result?.state === 'admitted') return children
   if (isBlank) return <Waiting>One moment…</Waiting>
+  // Joining would fail in the same way, and the store may well hold a wallet.
+  if (['store_missing', 'store_newer'].includes((failure?.error as MupibError | undefined)?.code ?? ''))
+    return (
+      <>
+        <Title>Your wallet cannot open</Title>
+        <Problem error={failure?.error} retry={() => location.reload()} />
+        <WayBack hasWallet={false} />
+      </>
+    )
   return (
     <>
       {failure && <Problem error={failure.error} />}

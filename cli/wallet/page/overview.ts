@@ -1,12 +1,13 @@
 // What the wallet's own page shows. Looking at it also finishes what closed browser tabs and an old copy have left open.
 
 import { amountText } from '../../../node/party/currency.ts'
-import { silentMs } from '../../../node/platform/http/client.ts'
 import { itemOfEntry, type PaymentEntry } from '../../../node/wallet/entries.ts'
 import { isPaid, worthOf } from '../../../node/wallet/rules.ts'
-import { dailyBudgetOf, endAllowance, spentAt, topUpOf } from './allowances.ts'
+import { bookingNames, learnAccount, learnRefunds, refundedOf } from './account.ts'
+import { dailyBudgetOf, endAllowance, paidAt, topUpOf } from './allowances.ts'
+import { type Standing, transferDetails } from './joining.ts'
 import { callOf } from './purchase.ts'
-import { ofAccounts, readable, Trouble } from './sentences.ts'
+import { readable, Trouble } from './sentences.ts'
 import { isUnfinished, peekAtWallet, type Session, shutOutBy, withWallet } from './session.ts'
 import { silentServices } from './silence.ts'
 import type { Allowance } from './store.ts'
@@ -24,8 +25,7 @@ export interface Bought {
 /** What bank and auditor have last said. It is empty until they have been asked. */
 interface Heard {
   readonly inAccount?: string | undefined
-  /** Says that the account is frozen or closed. */
-  readonly aboutAccount?: string | undefined
+  readonly isFrozen?: boolean
   /** Who does not answer, or that the bank no longer accepts this browser's key. */
   readonly trouble?: Trouble | undefined
   readonly isShutOut?: boolean
@@ -39,6 +39,9 @@ export interface Overview {
   /** What the reader's last click has done. */
   readonly done?: string
   readonly heard: Heard
+  readonly isClosed: boolean
+  /** The deposits and payouts of a closed account, once the bank has listed them. */
+  readonly bookings: readonly { readonly time: number; readonly name: string; readonly amount: string }[] | undefined
   readonly inBrowser: string
   /** Tokens that are pledged, being checked or on their way back. */
   readonly waiting: string | undefined
@@ -57,9 +60,9 @@ export interface Overview {
 }
 
 const entriesShown = 200
-const refundsKept = 1_000
 
-async function overviewOf({ wallet, store }: Session, heard: Heard): Promise<Overview> {
+async function overviewOf(session: Session, heard: Heard): Promise<Overview> {
+  const { wallet, store } = session
   const { state, home } = wallet
   const text = (amount: bigint): string => amountText(home, amount)
   const free = state.runsIn('free').filter(({ group }) => group.expiry > Date.now())
@@ -67,8 +70,7 @@ async function overviewOf({ wallet, store }: Session, heard: Heard): Promise<Ove
   const spent = heard.hasRecovered ? unchecked : 0n
   const waiting = worthOf(state.usable.filter(run => run.state.kind !== 'free')) - spent
   const noteOn = ({ state, digest, payment }: PaymentEntry): string => {
-    const refunds = (store.records.refunds ?? []).filter(refund => refund.payment === digest)
-    const refunded = refunds.reduce((sum, { amount }) => sum + amount, 0n)
+    const refunded = refundedOf(store, digest)
     if (refunded > 0n) return refunded < payment.details.price ? `${text(refunded)} refunded` : 'refunded'
     return isPaid(state) ? '' : state === 'open' ? 'not confirmed yet' : 'not charged'
   }
@@ -81,7 +83,9 @@ async function overviewOf({ wallet, store }: Session, heard: Heard): Promise<Ove
     note: noteOn(entry),
   })
   const withLimits = async (allowance: Allowance) => {
-    const spent = `Spent in the last day, with or without asking: ${text(await spentAt(wallet, allowance.site))}`
+    const { paid, refunded } = await paidAt(session, allowance.site)
+    const back = refunded > 0n ? ` Another ${text(refunded)} was refunded, and still counts toward the limit.` : ''
+    const spent = `Spent in the last day, with or without asking: ${text(paid - refunded)}.${back}`
     const limits = `up to ${text(allowance.maxPrice)} a page; asks above ${text(dailyBudgetOf(wallet))} a day. ${spent}`
     return { ...allowance, limits }
   }
@@ -89,6 +93,12 @@ async function overviewOf({ wallet, store }: Session, heard: Heard): Promise<Ove
   return {
     name: home.name,
     heard,
+    isClosed: store.records.closed !== undefined,
+    bookings: store.records.closed?.bookings?.map(({ time, kind, amount }) => ({
+      time,
+      name: bookingNames[kind] ?? kind,
+      amount: text(amount),
+    })),
     inBrowser: text(worthOf(free)),
     waiting: waiting > 0n ? text(waiting) : undefined,
     probablySpent: spent > 0n ? text(spent) : undefined,
@@ -108,19 +118,18 @@ async function overviewOf({ wallet, store }: Session, heard: Heard): Promise<Ove
 }
 
 async function recovered(session: Session): Promise<Overview> {
-  const { wallet, store } = session
+  const { wallet } = session
   const { problem } = await wallet.recover(true)
   let shutOut: Trouble | undefined
-  const account = await wallet.account({ limitMs: silentMs }).catch((error): undefined => {
+  const account = await learnAccount(session).catch((error): undefined => {
     shutOut = shutOutBy(error, wallet.home)
   })
-  const refunds = account ? await wallet.refunds(refundsKept, { limitMs: silentMs }).catch(() => []) : []
-  if (refunds.length > 0) await store.keep({ refunds })
+  if (account) await learnRefunds(session)
   const balance = String(account?.balance)
   const silent = silentServices()
   return overviewOf(session, {
     inAccount: /^-?\d{1,20}$/.test(balance) ? amountText(wallet.home, BigInt(balance)) : undefined,
-    aboutAccount: account?.closed ? ofAccounts.closed : account?.frozen ? ofAccounts.frozen : undefined,
+    isFrozen: account?.frozen === true,
     trouble: shutOut ?? (silent.length > 0 || !account ? new Trouble(silent) : undefined),
     isShutOut: shutOut !== undefined,
     hasRecovered: problem === undefined,
@@ -138,6 +147,12 @@ export async function openOverview(show: Show): Promise<Overview> {
   // A wallet whose bank has joined after genesis cannot open before it has stored that news.
   await stored({}).then(show, () => {})
   return readOverview()
+}
+
+/** Returns how to pay in. It asks for the account first, which the bank may have closed since the page was shown. */
+export async function howToPayIn(): Promise<Standing['transfer']> {
+  if ((await withWallet(learnAccount)).closed) throw new Trouble('closed')
+  return transferDetails()
 }
 
 /** Needs neither bank nor auditor. */

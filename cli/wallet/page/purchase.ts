@@ -32,9 +32,17 @@ import {
   termsOf,
   type X402Terms,
 } from '../../../proto/x402/headers.ts'
-import { isItemFor, passHeaders, passSecondsOf, passText, urlWithTicket } from '../../../proto/x402/pass.ts'
+import {
+  checksCookies,
+  isItemFor,
+  passHeaders,
+  passSecondsOf,
+  passText,
+  urlWithTicket,
+} from '../../../proto/x402/pass.ts'
 import { readPayload } from '../../../proto/x402/payload.ts'
 import { isPrivateLine } from '../addresses.ts'
+import { learnAccount, learnRefunds, refundedOf } from './account.ts'
 import { allowanceOf, dailyBudgetOf, isSmall, setAllowance, topUpOf, type Verdict, verdictOn } from './allowances.ts'
 import { Trouble, type TroubleKind } from './sentences.ts'
 import { isUnfinished, readClock, type Session, withWallet } from './session.ts'
@@ -50,6 +58,7 @@ export interface Offer extends X402Terms {
   /** The URL's origin. */
   readonly site: string
   readonly passSeconds: number
+  readonly checksCookies: boolean
 }
 
 /** What the reader is asked. */
@@ -59,7 +68,9 @@ export interface Question {
   readonly number: number
   readonly priceText: string
   /** Why this may be a second purchase, or looks like one. */
-  readonly warning: 'pass_ended' | 'pass_refused' | 'uncharged' | 'old_copy' | 'moved' | undefined
+  readonly warning: 'pass_ended' | 'pass_refused' | 'refunded' | 'uncharged' | 'moved' | undefined
+  /** The store is an old copy, and the data that it lacks may have a pass that is still good. */
+  readonly mayPayTwice: boolean
   /** What the site's allowance says to this price. */
   readonly verdict?: Verdict
   /** The allowance that the reader can grant, if the price is small. */
@@ -103,7 +114,7 @@ export async function offerAt(url: URL): Promise<Offer> {
   const offer = { ...termsOf(accepted), accepted, url, site: url.origin, passSeconds: passSecondsOf(accepted) }
   // A site that passes on another's terms would get that other's page for the reader's money.
   if (offer.passSeconds === 0 || !isItemFor(offer.item, url)) throw new Trouble('bad_terms')
-  return offer
+  return { ...offer, checksCookies: checksCookies(accepted) }
 }
 
 async function checkVendor({ home }: FullWallet, { vendor, certificate }: Offer): Promise<void> {
@@ -243,7 +254,24 @@ async function addressFor(
   return ticket === null ? undefined : urlWithTicket(offer.url.href, ticket)
 }
 
-function questionOf({ wallet, store }: Session, offer: Offer, number: number, given?: Question['warning']): Question {
+/** Throws if the wallet needs a top-up for this price, and its account can give none. A closed account has no tokens (BL2). */
+async function checkAccount(session: Session, price: bigint): Promise<void> {
+  const spendable = session.wallet.state.runsIn('free').filter(({ group }) => group.payBy > Date.now())
+  if (worthOf(spendable) >= price) return
+  // If the bank does not answer, the top-up says so.
+  const account = await learnAccount(session).catch(() => undefined)
+  if (session.store.records.closed) throw new Trouble('closed')
+  if (account?.frozen) throw new Trouble('frozen')
+}
+
+async function questionOf(
+  session: Session,
+  offer: Offer,
+  number: number,
+  warning?: Question['warning'],
+): Promise<Question> {
+  const { wallet, store } = session
+  await checkAccount(session, offer.price)
   const text = (amount: bigint): string => amountText(wallet.home, amount)
   const granted = allowanceOf(store, offer)?.maxPrice ?? 0n
   const maxPrice = granted > offer.price ? granted : offer.price
@@ -251,9 +279,15 @@ function questionOf({ wallet, store }: Session, offer: Offer, number: number, gi
   const allowance = isSmall(wallet, maxPrice)
     ? { maxPrice, text: limits, isGranted: granted >= offer.price }
     : undefined
-  const mayHavePass = Date.now() < (wallet.restoration?.restoredAt ?? 0) + 1_000 * offer.passSeconds
-  const warning = given ?? (mayHavePass ? 'old_copy' : undefined)
-  return { offer, number, priceText: text(offer.price), warning, allowance }
+  const mayPayTwice = Date.now() < (wallet.restoration?.restoredAt ?? 0) + 1_000 * offer.passSeconds
+  return { offer, number, priceText: text(offer.price), warning, mayPayTwice, allowance }
+}
+
+/** Returns why a site no longer takes a payment's pass. */
+async function whyRefused(session: Session, offer: Offer, entry: PaymentEntry): Promise<Question['warning']> {
+  await learnRefunds(session)
+  if (refundedOf(session.store, entry.digest) >= entry.payment.details.price) return 'refunded'
+  return Date.now() > entry.time + 1_000 * offer.passSeconds ? 'pass_ended' : 'pass_refused'
 }
 
 /** Finishes the page's last payment, if it has one, and returns its pass if that still opens the page (U21). */
@@ -270,10 +304,9 @@ async function look(session: Session, offer: Offer): Promise<Step> {
     if (!isPaid(entry.state)) continue
     const address = await addressFor(wallet, offer, earlier, entry)
     if (address) return { address }
-    const hasEnded = Date.now() > entry.time + 1_000 * offer.passSeconds
-    return { question: questionOf(session, offer, number, hasEnded ? 'pass_ended' : 'pass_refused') }
+    return { question: await questionOf(session, offer, number, await whyRefused(session, offer, entry)) }
   }
-  return { question: questionOf(session, offer, number, warning) }
+  return { question: await questionOf(session, offer, number, warning) }
 }
 
 /** Goes on at the page to which a site has redirected. It has terms of its own, so it needs a click of its own (U20). */
@@ -291,7 +324,7 @@ async function buy(session: Session, { offer, number }: Question): Promise<Step>
     if (!isPaid(entry.state) && movedTo) return await lookAtMoved(session, offer, pageIn(movedTo))
     if (!isPaid(entry.state)) throw trouble
     const address = await addressFor(wallet, offer, number, entry)
-    return address ? { address } : { question: questionOf(session, offer, number + 1, 'pass_refused') }
+    return address ? { address } : { question: await questionOf(session, offer, number + 1, 'pass_refused') }
   } catch (error) {
     const { code } = error as MupibError
     if (code === 'insufficient_funds' || code === 'insufficient_tokens')
@@ -299,7 +332,7 @@ async function buy(session: Session, { offer, number }: Question): Promise<Step>
     if (code !== 'store_behind') throw error
     // The old tokens stay unchecked for some minutes. The next click pays with new ones.
     await wallet.recover(true)
-    return { question: questionOf(session, offer, number, 'old_copy') }
+    return { question: { ...(await questionOf(session, offer, number)), mayPayTwice: true } }
   }
 }
 
@@ -307,7 +340,7 @@ async function buy(session: Session, { offer, number }: Question): Promise<Step>
 export function beginPurchase(offer: Offer, isFromSite: boolean): Promise<Step> {
   return withWallet(async session => {
     const step = await look(session, offer)
-    if (!('question' in step) || step.question.number > 0 || step.question.warning) return step
+    if (!('question' in step) || step.question.number > 0 || step.question.mayPayTwice) return step
     const verdict = await verdictOn(session, offer, offer.price)
     return isFromSite && verdict === 'allowed'
       ? buy(session, step.question)

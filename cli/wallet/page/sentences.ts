@@ -20,8 +20,6 @@ export function silenceOf(parties: readonly Party[]): string {
   return `${named.join(' ') || 'The payment service does not answer.'} No money is lost, and you will not pay twice.`
 }
 
-const cannotSave =
-  'This browser cannot save your wallet. Free some space, allow this site to keep data, or leave the private window.'
 const badTerms = 'This site asks for payment in a way that this wallet does not accept. Nothing was paid.'
 const tooLittle = 'Your account has too little money for this. Nothing was paid. You can add money in your wallet.'
 const replaced =
@@ -30,7 +28,8 @@ const noChange = 'Your wallet could not get the exact amount from your bank. Not
 
 export const ofAccounts = {
   frozen: 'Your bank has frozen your account, so no money can leave it. Please contact your bank.',
-  closed: 'Your account is closed. Please contact your bank.',
+  closed:
+    'Your account is closed, so this wallet can no longer pay. Transfer no money to it. Only your bank can reopen it.',
 } as const
 
 /** By the codes of the wallet's errors. Once a payment is signed, purchase.ts throws only a `Trouble`. */
@@ -49,12 +48,15 @@ const ofCodes: Partial<Record<ErrorCode, string>> = {
   certificate_dead: replaced,
   store_behind:
     'This browser has gone back to older data. Your wallet is checking its money, which takes some minutes.',
-  store_missing: cannotSave,
-  store_write_failed: cannotSave,
+  store_missing:
+    "This browser does not let your wallet keep data. Allow cookies and site data for the wallet's address, or leave the private window.",
+  store_write_failed:
+    'This browser cannot save your wallet. Free some space, allow this site to keep data, or leave the private window.',
   store_newer: 'This page is older than your wallet. Reload it.',
 }
 
 const ofTroubles = {
+  ...ofAccounts,
   replaced,
   expired: 'This wallet has expired, and cannot pay until your bank renews it. Please contact your bank.',
   clocks_differ: 'The payment service is not sure what time it is, so paying would not be safe. Try again later.',

@@ -41,11 +41,21 @@ export interface Allowance {
   readonly confirmedAt: number
 }
 
+/** An entry of the account's statement. */
+export interface Booking {
+  readonly time: number
+  readonly kind: string
+  /** Positive if the account gained. */
+  readonly amount: bigint
+}
+
 interface Records {
   readonly identity?: Identity | undefined
   readonly allowances?: readonly Allowance[]
   /** What vendors have paid back, as the bank has last listed it. */
   readonly refunds?: readonly Refund[]
+  /** Set while the bank last said that the account is closed: its deposits and payouts, if the bank has listed them. */
+  readonly closed?: { readonly bookings: readonly Booking[] | undefined } | undefined
   /** The network's time minus the device's, as last agreed. */
   readonly clockOffsetMs?: number
 }
@@ -261,6 +271,10 @@ export function withStore<T>(work: (store: PageStore) => Promise<T>): Promise<T>
     .request(storeName, () => {
       endWait()
       return onStore(work, false)
+    })
+    .catch(cause => {
+      // A browser that blocks the page's data refuses the lock too.
+      throw cause.name === 'SecurityError' ? new MupibError('store_missing', String(cause), { cause }) : cause
     })
     .finally(endWait)
 }

@@ -24,13 +24,14 @@ const quoted = (word: string): string => `'${word.replaceAll("'", "'\\''")}'`
 /**
  * The link works without this script. With it, the wallet takes this page's place in the history, so that Back leaves the
  * article, and learns the fragment, which no server sees. A reader whose browser could not keep the pass gets no link.
+ * Only a click tells the wallet that cookies are kept, because a copied link may be opened in another browser.
  */
 const script = `const link = document.getElementById('pay')
 link.href += encodeURIComponent(location.hash)
 link.onclick = event => {
   if (event.ctrlKey || event.metaKey || event.shiftKey) return
   event.preventDefault()
-  location.replace(link.href)
+  location.replace(link.href + '&cookies=kept')
 }
 let keepsCookies = false
 try {
@@ -51,8 +52,7 @@ export function paymentPage({ vendor, method, url, flags, priceText, payLink }: 
 <p>Programs find the terms in the header PAYMENT-REQUIRED, as x402 version 2 defines it.`
   const waysToPay = payLink
     ? `<div id="offer"><p><a id="pay" href="${escaped(payLink)}">Pay ${escaped(priceText)}</a>
-<p>This opens your wallet, or helps you to get one. If you have paid for this page and it is still yours, the click is free.
-<noscript><p>Pay only if this site may set cookies, because a cookie opens the page.</noscript></div>
+<p>This opens your wallet, or helps you to get one. If you have paid for this page and it is still yours, the click is free.</div>
 <p id="no-cookies" role="alert" hidden><strong>Your browser blocks this site's cookies.</strong> A paid page opens only with a cookie. Allow
 them for this site, and <a href="">try again</a>. If you have paid already, you will not pay twice.
 <p><a href="/">Back to the site</a>

@@ -4,7 +4,7 @@ import express from 'express'
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest'
 import { headerNames, readPaymentRequired, readPaymentSignature, termsOf } from '../../../../proto/x402/headers.ts'
 import { itemOf } from '../../../../proto/x402/item.ts'
-import { isItemFor, passSecondsOf, passText, urlWithTicket } from '../../../../proto/x402/pass.ts'
+import { cookieCheckTicket, isItemFor, passSecondsOf, passText, urlWithTicket } from '../../../../proto/x402/pass.ts'
 import { readPayload } from '../../../../proto/x402/payload.ts'
 import { createMemoryDatabase } from '../../../platform/storage/memory-database.ts'
 import { kept } from '../../../testing/parties/stores.ts'
@@ -94,6 +94,15 @@ describe('a pass (PW6)', () => {
     expect(image.headers.has('cdn-cache-control')).toBe(false)
     const status = async method => (await fetch(`${site}/articles/2`, { method, headers: { cookie } })).status
     expect([await status('HEAD'), await status('POST')]).toEqual([200, 402])
+  })
+
+  it('is sold after a check of cookies, which ends at the wallet', async () => {
+    const url = `${site}/articles/1?from=mail`
+    const first = await arrive(url, cookieCheckTicket)
+    const endWith = async headers =>
+      (await fetch(first.headers.get('location'), { redirect: 'manual', headers })).headers.get('location')
+    expect(await endWith({ cookie: first.headers.get('set-cookie').split(';')[0] })).toBe(wallet)
+    expect(await endWith({})).toBe(`${wallet}#pay=${encodeURIComponent(url)}&cookies=blocked`)
   })
 
   it('opens nothing else', async () => {

@@ -13,7 +13,15 @@ import { parseCookie } from 'cookie'
 import { sha256Hex } from '../../../../proto/crypto/hash.ts'
 import { MupibError } from '../../../../proto/errors.ts'
 import { itemOf } from '../../../../proto/x402/item.ts'
-import { folderItem, passHeaders, readPass, urlItem, withoutEndSlash } from '../../../../proto/x402/pass.ts'
+import {
+  cookieCheckTicket,
+  folderItem,
+  passHeaders,
+  readPass,
+  urlItem,
+  urlWithTicket,
+  withoutEndSlash,
+} from '../../../../proto/x402/pass.ts'
 import { createLru } from '../../../platform/runtime/lru.ts'
 import { isRefunded, itemOfSale, type Sale } from '../../../till/store.ts'
 import type { StoredResponse } from './call-store.ts'
@@ -80,6 +88,9 @@ const cookiesOf = ({ headers }: IncomingMessage): Record<string, string | undefi
 
 /** How long an unused ticket is good, in milliseconds. A gateway may have logged one that has never arrived. */
 const ticketMs = 30_000
+
+/** Stands in a ticket's place in the second request of a check of cookies. */
+const cookieSetTicket = 'cookie-is-set'
 
 /** How long a person waits for a paid page before the paywall says that the site is slow, in milliseconds. */
 const slowMs = 8_000
@@ -163,6 +174,7 @@ export class Passes {
 
   /** Uses up a ticket, and returns the redirect to the page. It sets the cookie if the ticket was good. */
   admit(request: IncomingMessage, ticket: string, page: Page, url: string): StoredResponse {
+    if (ticket === cookieCheckTicket || ticket === cookieSetTicket) return this.#checkCookies(request, ticket, url)
     const { text = '', endsAt = 0 } = this.#tickets.get(ticket) ?? {}
     this.#tickets.delete(ticket)
     const sale = Date.now() < endsAt && this.#saleOf(text, page)
@@ -178,6 +190,15 @@ export class Passes {
       ...others.slice(0, 1 - cookiesMax).map(name => `${name}=; Max-Age=0; ${attributes}`),
     ]
     return emptyAnswer(303, { location: url, 'set-cookie': cookies })
+  }
+
+  /** Sets a cookie, redirects to see whether the browser has kept it, and then sends the browser back to the wallet. */
+  #checkCookies(request: IncomingMessage, ticket: string, url: string): StoredResponse {
+    // After a redirect without a fragment, a browser keeps the earlier one. The wallet has put its link there.
+    if (cookiesOf(request)['mupib-check']) return emptyAnswer(303, { location: this.#wallet.href })
+    if (ticket === cookieSetTicket) return emptyAnswer(303, { location: `${this.linkToPay(url)}&cookies=blocked` })
+    const cookie = 'mupib-check=1; Max-Age=30; HttpOnly; SameSite=Lax'
+    return emptyAnswer(303, { location: urlWithTicket(url, cookieSetTicket), 'set-cookie': cookie })
   }
 
   #saleOf(text: string, page: Page): Sale | undefined {
