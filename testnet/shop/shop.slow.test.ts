@@ -527,7 +527,7 @@ describe.skipIf(!chromium)(`a person in a browser${chromiumNote}`, { timeout: 12
     await reader.copiesStore('back')
     await browser.call('Network.clearBrowserCookies')
     await reader.follows(`${honest}/a/forgotten`)
-    expect(await reader.isAsked()).toContain('You may pay for this page twice')
+    expect(await reader.isAsked()).toContain('You might pay for this page twice')
     expect(await reader.fits('old-copy')).toBe(true)
     expect(sold('/a/forgotten')).toEqual([2])
     await reader.confirms()

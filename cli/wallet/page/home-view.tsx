@@ -37,8 +37,8 @@ function Balance({ overview, work }: Shown): JSX.Element {
       />
       {probablySpent && (
         <p class="notice">
-          This browser has gone back to older data. According to the auditor, {probablySpent} of the money in that data
-          has since paid for purchases that it does not list. This is no new charge.
+          This browser has gone back to older data, which lacks your latest purchases. The auditor says that they have
+          used {probablySpent} of the money in this browser. This is no new charge.
         </p>
       )}
       {heard.isFrozen && <p class="notice">{ofAccounts.frozen}</p>}

@@ -115,8 +115,8 @@ function Asking({ question, pay }: { readonly question: Question; pay(allows: bo
     <>
       {mayPayTwice && (
         <p class="notice">
-          You may pay for this page twice. This browser has gone back to older data, which lacks your latest purchases.
-          If this page was one of them, your wallet cannot open it without paying again.
+          You might pay for this page twice. This browser has gone back to older data, which lacks your latest
+          purchases. If this page was one of them, your wallet cannot open it without paying again.
         </p>
       )}
       {offer.settlesFirst && <p class="notice">This seller charges even if the page then fails.</p>}
