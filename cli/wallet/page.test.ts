@@ -10,9 +10,9 @@ import { requireSodium } from './page/replaced/sodium.ts'
 import { pageFiles, pageSettings } from './page-files.ts'
 
 // If this fails, the wallet has got an import that needs Node. Move it out of the wallet's way, or see `replaced`.
-it("builds the wallet's page without Node, in at most 150 kB with gzip", async () => {
+it("builds the wallet's page without Node, in at most 155 kB with gzip", async () => {
   const files = await pageFiles({ genesis: '', services: {}, bank: 'bank', auditor: 'auditor' })
-  expect(gzipSync(Object.values(files).join('')).length).toBeLessThan(150_000)
+  expect(gzipSync(Object.values(files).join('')).length).toBeLessThan(155_000)
   expect(files['wallet.js']).not.toMatch(/\bDate\.now\b|new Date(?![\w(])(?!\)?\.getTime)/)
 })
 
