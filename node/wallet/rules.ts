@@ -13,7 +13,7 @@
 // U5 Tokens on their way back to the bank never become free again. The bank's answer removes them. If it refuses
 //    a return because some were used or damaged, the others go back in a new one. Only those that the auditor has in a
 //    payment become unchecked instead. After a use, the store counts as an old copy, unless only a former bank reports it.
-// U6 A restored wallet, or one whose store is an old copy, pays with no token until auditor and bank have both said
+// U6 A restored wallet, or one whose store is an old copy, pays with no token until its bank and its auditors have said
 //    that they know of no use of it. Their answers count only once every payment signed before the restore is past
 //    its deadline. The same holds for tokens that become free or arrive through a payment or order begun before the
 //    restore. Only the bank's answer writes off an unchecked token, and the user may return it whatever the auditor
