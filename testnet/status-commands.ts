@@ -48,10 +48,7 @@ function statusText(status: NetworkStatus): string {
     rows,
     ...epochLines(status),
     ...(status.geography ? geographyLines(status.geography) : []),
-    ...linksText(
-      validators.map(({ name }) => name),
-      links ?? [],
-    ),
+    ...linksText(links ?? []),
   ].join('\n')
 }
 

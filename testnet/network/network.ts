@@ -428,7 +428,7 @@ async function startNetwork(
   }
   try {
     // A fault proxy that starts takes its rules from the journal.
-    if (options.cuts?.length) note(network.dir, 'links', linkFaults(network.names.validators, options.cuts))
+    if (options.cuts?.length) note(network.dir, 'links', linkFaults(options.cuts))
     const relays = network.relay ? [network.relay] : []
     const validators = network.validators.filter(({ name }) => !options.newcomers?.includes(name))
     await startAll(network, [...relays, ...validators], progress, signal, onStarted)

@@ -18,10 +18,10 @@ export interface LinkChange {
 const sendersIn = (links: readonly Direction[]): string[] => [...new Set(links.map(({ from }) => from))]
 
 /** Returns the fault that has these rules; none if there are no rules. */
-export function linkFaults(validators: readonly string[], links: readonly LinkRule[]): NotedFault[] {
+export function linkFaults(links: readonly LinkRule[]): NotedFault[] {
   if (links.length === 0) return []
   const action = links[0]!.rules.cut ? 'partition' : 'delay'
-  return [{ action, nodes: sendersIn(links), text: linksText(validators, links).join(), links, sinceMs: Date.now() }]
+  return [{ action, nodes: sendersIn(links), text: linksText(links).join(), links, sinceMs: Date.now() }]
 }
 
 /** Ends and begins faults, and gives the links their intended state. Faults of links that exist no longer end too. */
@@ -32,9 +32,9 @@ export function changeLinks(dir: string, proxy: FaultProxy, { ends = [], keepsCu
     validators.includes(from) && validators.includes(to) && ((keepsCuts && rules.cut) || !ending.has(`${from} ${to}`))
   const before = faultsOf(dir, 'links')
   const kept = before.flatMap(fault =>
-    fault.links?.every(lasts) ? fault : linkFaults(validators, fault.links?.filter(lasts) ?? []),
+    fault.links?.every(lasts) ? fault : linkFaults(fault.links?.filter(lasts) ?? []),
   )
-  const faults = [...kept, ...linkFaults(validators, begins)]
+  const faults = [...kept, ...linkFaults(begins)]
   proxy.set([...ruleAll(ends, {}), ...intendedAt(Date.now(), faults).links])
   if (!isDeepStrictEqual(faults, before)) note(dir, 'links', faults)
 }

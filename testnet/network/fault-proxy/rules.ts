@@ -94,23 +94,24 @@ const ruleTexts: Readonly<Record<keyof LinkRules, (rules: LinkRules) => string |
   flap: ({ flap }) => `${flap!.downMs} ms down and ${flap!.upMs} ms up by turns`,
 }
 
-/** What is broken on the links of these validators, a line for each kind of it; empty if nothing is. */
-export function linksText(validators: readonly string[], broken: readonly LinkRule[]): string[] {
+/**
+ * Says what is broken on which links, a line for each kind of it. Commands, the console and reports all use these words.
+ * They name the validators, so that they stay true when others join.
+ */
+export function linksText(broken: readonly LinkRule[]): string[] {
   const byText = groupBy(broken, ({ rules }) => {
     const names = Object.keys(rules) as (keyof LinkRules)[]
     return names.flatMap(name => ruleTexts[name](rules) ?? []).join(', ')
   })
-  return [...byText].map(([text, links]) => {
-    if (links.length === directionsOf(validators).length) return `all links: ${text}`
-    return `${directionsText(links)}: ${text}`
-  })
+  return [...byText].map(([text, links]) => `${directionsText(links)}: ${text}`)
 }
 
 /** Names validators with the same peers together, and each link once, so that a partition reads as its sides. */
-function directionsText(links: readonly Direction[]): string {
+export function directionsText(links: readonly Direction[]): string {
   const names = [...new Set(links.flatMap(({ from, to }) => [from, to]))].sort(
     (a, b) => a.length - b.length || (a < b ? -1 : 1),
   )
+  if (names.length > 2 && links.length === directionsOf(names).length) return `all links among ${names.join(' ')}`
   const untold = new Set(links.map(({ from, to }) => `${from} ${to}`))
   const parts = names.flatMap(first => {
     const peers = names.filter(to => untold.has(`${first} ${to}`))

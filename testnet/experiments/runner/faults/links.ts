@@ -4,12 +4,14 @@ import {
   type Direction,
   directionsBetween,
   directionsOf,
+  directionsText,
   type LinkRule,
   type LinkRules,
+  linksText,
   partitionRules,
   ruleAll,
 } from '../../../network/fault-proxy/rules.ts'
-import { cutsOutside, graphOf, topologyText } from '../../../network/fault-proxy/topology.ts'
+import { cutsOutside, graphOf } from '../../../network/fault-proxy/topology.ts'
 import { pause, repeating } from '../../../shared/waiting.ts'
 import {
   type ActionOf,
@@ -44,49 +46,43 @@ async function directionsIn(
 }
 
 /** Rules that hold until the fault ends. */
-async function ruled(
-  context: SharedContext,
-  links: readonly LinkRule[],
-  nodes: readonly string[],
-  text: string,
-): Promise<Begun> {
+async function ruled(context: SharedContext, links: readonly LinkRule[], nodes: readonly string[]): Promise<Begun> {
   // The file's check cannot see this if the fault names `leader`.
   if (links.length === 0) return withoutEffect('it names no link between two validators')
-  return { nodes, text, end: await context.supervisor.faults.add(context, { links }) }
+  return { nodes, text: linksText(links).join(), end: await context.supervisor.faults.add(context, { links }) }
 }
 
-async function onLinks(context: SharedContext, links: Links, rules: LinkRules, what: string): Promise<Begun> {
+async function onLinks(context: SharedContext, links: Links, rules: LinkRules): Promise<Begun> {
   const { of, nodes } = await directionsIn(context, links)
-  return ruled(context, ruleAll(of, rules), nodes, `${what} on links of ${named(nodes)}`)
+  return ruled(context, ruleAll(of, rules), nodes)
 }
 
 export const delay: Begin<'delay', SharedContext> = (context, { links, by, jitter }) =>
-  onLinks(context, links, { delayMs: by, jitterMs: jitter }, `${by} ms longer, ± ${jitter} ms,`)
+  onLinks(context, links, { delayMs: by, jitterMs: jitter })
 
 export const throttle: Begin<'throttle', SharedContext> = (context, { links, kilobytesPerSecond }) =>
-  onLinks(context, links, { bytesPerSecond: kilobytesPerSecond * 1_000 }, `${kilobytesPerSecond} kB/s`)
+  onLinks(context, links, { bytesPerSecond: kilobytesPerSecond * 1_000 })
 
 export const loss: Begin<'loss', SharedContext> = (context, { links, rate }) =>
-  onLinks(context, links, { lossRate: rate }, `${Math.round(rate * 100)} % of the packets lost and sent again`)
+  onLinks(context, links, { lossRate: rate })
 
 export const halfOpen: Begin<'halfOpen', SharedContext> = (context, { links }) =>
-  onLinks(context, links, { stalled: true }, 'open, but nothing comes through,')
+  onLinks(context, links, { stalled: true })
 
 export const flap: Begin<'flap', SharedContext> = (context, { links, down, up }) =>
-  onLinks(context, links, { flap: { downMs: down, upMs: up } }, `${down} ms down, ${up} ms up,`)
+  onLinks(context, links, { flap: { downMs: down, upMs: up } })
 
 export const reset: Begin<'reset', SharedContext> = async (context, action) => {
   const { of, nodes } = await directionsIn(context, action.links)
   const connections = await context.proxy?.reset(of)
   if (!connections) return withoutEffect(`${named(nodes)} had no such connection`)
-  return { nodes, text: `${counted(connections, 'connection')} of ${named(nodes)} reset`, end: nothingToEnd }
+  return { nodes, text: `${directionsText(of)}: ${counted(connections, 'connection')} reset`, end: nothingToEnd }
 }
 
 export const cut: Begin<'cut', SharedContext> = async (context, action) => {
   const [from, to] = [await context.supervisor.resolve(action.from), await context.supervisor.resolve(action.to)]
   const directions = from.flatMap(one => to.filter(other => other !== one).map(other => ({ from: one, to: other })))
-  const text = `nothing comes from ${named(from)} to ${named(to)}`
-  return ruled(context, ruleAll(directions, { cut: true }), [...new Set([...from, ...to])], text)
+  return ruled(context, ruleAll(directions, { cut: true }), [...new Set([...from, ...to])])
 }
 
 export const partition: Begin<'partition', SharedContext> = async (context, action) => {
@@ -97,16 +93,14 @@ export const partition: Begin<'partition', SharedContext> = async (context, acti
   const groups = resolved
     .map(group => (group === leading ? group : group.filter(name => !leading?.includes(name))))
     .filter(group => group.length > 0)
-  const alone = validators.filter(name => !groups.flat().includes(name)).map(name => [name])
-  const text = [...groups, ...alone].map(named).join(' | ')
-  return ruled(context, partitionRules(validators, groups), validators, text)
+  return ruled(context, partitionRules(validators, groups), validators)
 }
 
 const isolated = (validators: readonly string[], nodes: readonly string[]): LinkRule[] =>
   ruleAll(directionsAt(validators, nodes), { cut: true })
 
 export const isolate: Begin<'isolate', SharedContext> = async (context, { nodes }) => {
-  return ruled(context, isolated(context.supervisor.validators, nodes), nodes, `${named(nodes)} cut off`)
+  return ruled(context, isolated(context.supervisor.validators, nodes), nodes)
 }
 
 export const bridge: Begin<'bridge', SharedContext> = async (context, action) => {
@@ -117,17 +111,13 @@ export const bridge: Begin<'bridge', SharedContext> = async (context, action) =>
     left!.filter(name => !via.includes(name)),
     right!.filter(name => !via.includes(name)),
   )
-  // whoever is on neither side reaches both
-  const bridges = supervisor.validators.filter(name => via.includes(name) || ![...left!, ...right!].includes(name))
-  const text = `${named(left!)} and ${named(right!)} meet only in ${named(bridges)}`
-  return ruled(context, ruleAll(between, { cut: true }), [...left!, ...via, ...right!], text)
+  return ruled(context, ruleAll(between, { cut: true }), [...left!, ...via, ...right!])
 }
 
 export const topology: Begin<'topology', SharedContext> = async (context, action) => {
   const { validators } = context.supervisor
   const graph = graphOf(action.graph, validators)
-  const text = `the links between validators are ${topologyText(action.graph) || 'all cut'}`
-  return { ...(await ruled(context, cutsOutside(graph, validators), validators, text)), graph }
+  return { ...(await ruled(context, cutsOutside(graph, validators), validators)), graph }
 }
 
 export const followLeader: Begin<'followLeader', SharedContext> = async (context, { looksEvery }) => {
