@@ -16,7 +16,8 @@ import { listProcesses, processesOf } from '../network/process-table.ts'
 import { experimentOf } from './steps.ts'
 
 const hourMs = 3_600_000
-const stepsMax = 500
+/** The page shows only the newest steps. A saved file has all. */
+const stepsShown = 500
 const nodes = z.array(z.string()).min(1)
 
 /** What the page may ask for. */
@@ -50,11 +51,12 @@ export class Controls {
   readonly #turn = new Mutex()
   /** When the console was opened or its steps were cleared. Faults that had ended by then are no steps. */
   #sinceMs = Date.now()
-  /** The nodes that did not validate when the page last asked. */
-  #standbys: readonly string[] = []
+  /** Who validated when the page last asked. */
+  #validators: readonly string[]
 
   constructor(network: NetworkFiles) {
     this.#dir = network.dir
+    this.#validators = network.names.validators
     this.#hasGeography = network.names.geography !== undefined
   }
 
@@ -70,11 +72,7 @@ export class Controls {
       await this.#turn.run(() => this.#perform(parsed.data))
       return {}
     })
-    api.get('/steps', () => {
-      const { names } = this.#network
-      const validators = names.validators.filter(name => !this.#standbys.includes(name))
-      return { experiment: experimentOf(this.#steps(), this.#sinceMs, names, validators) }
-    })
+    api.get('/steps', () => experimentOf(this.#steps(), this.#network.names, this.#validators))
   }
 
   /**
@@ -82,7 +80,7 @@ export class Controls {
    * which faults the user has injected.
    */
   amend(now: Now): Now {
-    this.#standbys = now.epoch?.standbys ?? []
+    this.#validators = now.validators.map(({ name }) => name)
     const isUnclear = now.validators.some(({ state }) => state === 'silent')
     const processes = isUnclear ? listProcesses() : []
     const isPaused = (name: string): boolean =>
@@ -91,11 +89,13 @@ export class Controls {
       shown.state === 'silent' && isPaused(shown.name) ? { ...shown, state: 'paused' } : shown,
     )
     const geography = this.#hasGeography && this.#network.names.geography
-    const faults = this.#steps().map(({ text, sinceMs, untilMs }) => ({
-      text,
-      from: sinceMs,
-      ...(untilMs && { to: untilMs }),
-    }))
+    const faults = this.#steps()
+      .slice(-stepsShown)
+      .map(({ text, sinceMs, untilMs }) => ({
+        text,
+        from: sinceMs,
+        ...(untilMs && { to: untilMs }),
+      }))
     return { ...now, validators, faults, ...(geography && shownGeography(geography)) }
   }
 
@@ -110,7 +110,7 @@ export class Controls {
       if (faultsOf(this.#dir, `process ${actor.name}`)[0]?.action === action)
         noteEnd(this.#dir, `process ${actor.name}`)
     }
-    return spans.filter(({ untilMs = Infinity }) => untilMs > this.#sinceMs).slice(-stepsMax)
+    return spans.filter(({ untilMs = Infinity }) => untilMs > this.#sinceMs)
   }
 
   async #perform(asked: Control): Promise<unknown> {

@@ -6,18 +6,36 @@ import { linkFaults } from '../network/by-hand/links.ts'
 import { directionsBetween, directionsOf, ruleAll } from '../network/fault-proxy/rules.ts'
 import { experimentOf } from './steps.ts'
 
-beforeEach(() => void vi.useFakeTimers({ now: 1_200_000 }))
+beforeEach(() => void vi.useFakeTimers({ now: 700_000 }))
 afterEach(() => void vi.useRealTimers())
 
 const four = ['v1', 'v2', 'v3', 'v4']
 
-const saved = (spans, validators = four, names = {}, sinceMs = 0) =>
-  parseManifest(experimentOf(spans, sinceMs, { auditors: ['auditor'], ...names }, validators), 'by-hand.yaml')
+const saved = (spans, validators = four, names = {}) => {
+  const { experiment } = experimentOf(spans, { auditors: ['auditor'], vendors: [], ...names }, validators)
+  return parseManifest(experiment, 'by-hand.yaml')
+}
 
-const step = (action, name, sinceMs, untilMs?) => ({ action, nodes: [name], state: {}, sinceMs, untilMs })
-const onLinks = (directions, rules) => ({ ...linkFaults(four, ruleAll(directions, rules))[0], sinceMs: 3_000 })
+const step = (action, name, sinceMs, untilMs?) => ({
+  action,
+  nodes: [name],
+  text: `${action} ${name}`,
+  state: {},
+  sinceMs,
+  untilMs,
+})
+const onLinks = (directions, rules, untilMs?) => ({
+  ...linkFaults(ruleAll(directions, rules))[0],
+  sinceMs: 3_000,
+  untilMs,
+})
+const charter = (name, at, before, after) => ({
+  ...step('changeValidators', name, at, at),
+  state: undefined,
+  validators: { before, after },
+})
 
-test('a new validator gets the name of the one that it has replaced, whose steps are left out', () => {
+test('a new validator gets the name of the one that it has replaced, and the file names the steps that it lacks', () => {
   const others = ['v2', 'v3', 'v4']
   const steps = [
     step('pause', 'v1', 0, 1_000),
@@ -29,10 +47,10 @@ test('a new validator gets the name of the one that it has replaced, whose steps
   ]
   const geography = { regions: { 'us-east-1': ['v1', 'v2', 'v3'], 'eu-west-1': ['v4', 'v5'] } }
   expect(saved(steps, [...others, 'v5'], { byzantine: { v1: 'silent' }, geography })).toMatchObject({
-    about: 'v5 is called v1 here. Steps left out, because this network lacks their nodes: 2.',
+    about: 'v5 is called v1. An experiment cannot repeat "pause v1". An experiment cannot repeat "v1 – v2 v3 v4: cut".',
     network: { validators: 4, regions: { 'us-east-1': ['v2', 'v3'], 'eu-west-1': ['v4', 'v1'] } },
     faults: [
-      { at: 0, lasts: 2_000, nodes: ['v1'] },
+      { at: 1_000, lasts: 2_000, nodes: ['v1'] },
       { links: { of: ['v1'] } },
       { groups: [others, ['v1']] },
       { nodes: ['bank'] },
@@ -41,17 +59,61 @@ test('a new validator gets the name of the one that it has replaced, whose steps
   expect(saved(steps, [...others, 'v5'], { byzantine: { v1: 'silent' } }).network.byzantine).toEqual({})
 })
 
-test('idle minutes are cut, a fault that lasts begins with the file, and one that ended at once has an end', () => {
-  const steps = [step('pause', 'v1', 0, 8_000), step('kill', 'v2', 600_000)]
-  expect(saved(steps)).toMatchObject({
-    phases: { faults: 19_000 },
+test('steps keep their times from the first one until now, and one that ended at once has an end', () => {
+  expect(saved([step('pause', 'v1', 1_000, 9_000), step('kill', 'v2', 600_000)])).toMatchObject({
+    phases: { faults: 699_001 },
     faults: [
       { at: 0, lasts: 8_000 },
-      { at: 13_000, lasts: undefined },
+      { at: 599_000, lasts: undefined },
     ],
   })
-  expect(saved(steps, four, {}, 7_000).faults[0]).toMatchObject({ at: 0, lasts: 1_000 })
-  expect(saved([step('pause', 'v1', 0, 0)]).faults).toMatchObject([{ lasts: 1 }])
+  expect(saved([step('pause', 'v1', 700_000, 700_000)]).faults).toMatchObject([{ at: 0, lasts: 1 }])
+})
+
+test('the file begins with the validators of the first step, and changes them when charters did', () => {
+  const [five, last] = [
+    [...four, 'new'],
+    ['v2', 'v3', 'v4', 'new'],
+  ]
+  const steps = [
+    step('kill', 'v1', 0, 1_000),
+    onLinks(directionsBetween(['v1'], four), { cut: true }, 4_000),
+    onLinks(directionsOf(['v1', 'v2']), { cut: true }),
+    onLinks(directionsOf(['v1', 'v2', 'v3']), { delayMs: 20 }, 6_000),
+    charter('new', 5_000, four, five),
+    charter('v1', 7_000, five, last),
+    charter('v1', 8_000, last, [...last, 'v1']),
+    step('pause', 'v1', 9_000),
+  ]
+  expect(saved(steps, [...last, 'v1'])).toMatchObject({
+    about: 'new is called v5. v1 is called v6.',
+    network: { validators: 4 },
+    faults: [
+      { action: 'kill', nodes: ['v1'] },
+      // v5 did not exist yet, so it must not join the sides.
+      { groups: [['v1'], ['v2', 'v3', 'v4']] },
+      { graph: expect.arrayContaining([['v2', 'v5']]) },
+      ...['v1 v2', 'v1 v3', 'v2 v3'].map(pair => ({ links: { between: pair.split(' ') } })),
+      { at: 5_000, add: ['v5'], lasts: undefined },
+      { at: 7_000, remove: ['v1'] },
+      { at: 8_000, add: ['v6'] },
+      { action: 'pause', nodes: ['v6'] },
+    ],
+  })
+})
+
+test('a network that began with one validator has links once it has two', () => {
+  const two = ['v1', 'v2']
+  const steps = [charter('v2', 0, ['v1'], two), onLinks(directionsOf(two), { delayMs: 20 })]
+  expect(saved(steps, two).faults).toMatchObject([{ add: ['v2'] }, { links: 'all' }])
+})
+
+test('a third vendor, and the time in which the network was down, are saved too', () => {
+  const steps = [step('kill', 'vendor-3', 0), { action: 'restart', nodes: [], sinceMs: 1_000, untilMs: 9_000 }]
+  expect(saved(steps, four, { vendors: ['vendor-1', 'vendor-2', 'vendor-3'] })).toMatchObject({
+    about: expect.stringContaining('testnet down'),
+    faults: [{ nodes: ['vendor-3'] }, { action: 'kill', nodes: ['all'], at: 1_000, lasts: 8_000 }],
+  })
 })
 
 test('faults of single links are saved as they were', () => {

@@ -2,9 +2,9 @@
 // and working directory.
 import { removeFile } from '../../node/platform/runtime/files.ts'
 import { MupibError } from '../../proto/errors.ts'
-import { noteEnd } from './by-hand/journal.ts'
+import { note, noteEnd } from './by-hand/journal.ts'
 import { clockShiftOf, setClock } from './clock/clock.ts'
-import type { Actor, NetworkFiles } from './folders.ts'
+import { type Actor, type NetworkFiles, networkExists } from './folders.ts'
 import {
   isEnding,
   listProcesses,
@@ -123,6 +123,9 @@ export async function stopNetwork(network: NetworkFiles): Promise<ReadonlyMap<st
     await Promise.all(group.map(async actor => endings.set(actor.name, await stopActor(actor, processes))))
   }
   endFaults(network)
+  const text = 'the network is down, from testnet down to testnet up'
+  if (networkExists(network.dir) && [...endings.values()].some(ending => ending !== 'absent'))
+    note(network.dir, 'network', [{ action: 'restart', nodes: [], text, sinceMs: Date.now() }])
   return endings
 }
 

@@ -141,7 +141,7 @@ export async function startProcess(
         reject(failure(cause === null ? `it ended with exit code ${exitCode}` : `it was ended by ${cause}`, 'refused')),
       )
     })
-    noteEnd(actor.dir, `process ${actor.name}`)
+    for (const subject of [`process ${actor.name}`, 'network'] as const) noteEnd(actor.dir, subject)
     child.unref()
     // typed as a stream; a pipe to a child is a socket, which can stay open without keeping this process alive
     ;(child.stdin as net.Socket | null)?.unref()

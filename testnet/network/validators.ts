@@ -13,7 +13,7 @@ import { randomSeed } from '../../proto/crypto/keys.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { pause } from '../shared/waiting.ts'
 import { introduceValidators } from './address-books.ts'
-import { noteEnd } from './by-hand/journal.ts'
+import { noteEnd, noteMoment } from './by-hand/journal.ts'
 import { charterNetwork, epochsOfNetwork, type WantedEpoch } from './ceremony.ts'
 import { restartActor, stopActor } from './control.ts'
 import { actorConfig } from './create.ts'
@@ -59,9 +59,23 @@ async function whenReady<T>({ limitMs, signal }: ChangeOptions, step: () => Prom
     }
 }
 
+/** The epoch that a command wants, and in words what its charter does to which node. */
+interface Change extends WantedEpoch {
+  readonly name: string
+  readonly does: string
+}
+
 /** Resolves once the wanted epoch has a final block. Until then, nodes may need the old keys and the leaving validators. */
-async function enter(network: NetworkFiles, wanted: WantedEpoch, options: ChangeOptions): Promise<Epoch> {
+async function enter(network: NetworkFiles, wanted: Change, options: ChangeOptions): Promise<Epoch> {
+  const { present } = await epochsOfNetwork(network)
   const epoch = await whenReady(options, () => charterNetwork(network, wanted, options))
+  if (epoch.number > present.number)
+    noteMoment(network.dir, 'charter', {
+      action: 'changeValidators',
+      nodes: [wanted.name],
+      text: `a charter ${wanted.does}`,
+      validators: { before: namesOf(present.validators), after: wanted.validators },
+    })
   return whenReady(options, async () => {
     const seal = (await epochsOfNetwork(network)).sealOf(epoch.number - 1)
     const { validators } = await networkStatus(network)
@@ -125,11 +139,13 @@ export function addValidator(
     const network = before.names.validators.includes(name) ? before : await withNewNode(before, name)
     await introduce(network)
     const isStandby = standbys.length < present.standbys.length
-    const standing = isStandby ? present : await enter(network, { validators, standbys: [...standbys, name] }, options)
+    const admitted = { validators, standbys: [...standbys, name], name, does: `admits ${name} as a non-voting node` }
+    const standing = isStandby ? present : await enter(network, admitted, options)
     const actor = actorNamed(network, name)
     if (processesOf(actor).length === 0) await restartActor(actor, undefined, options.signal)
     options.progress(`${name} runs as a standby, and catches up`)
-    return options.standby ? standing : enter(network, { validators: [...validators, name], standbys }, options)
+    if (options.standby) return standing
+    return enter(network, { validators: [...validators, name], standbys, name, does: `adds ${name}` }, options)
   })
 }
 
@@ -146,7 +162,7 @@ export function removeValidator(dir: string, name: string, options: ChangeOption
     const actor = nodeNamed(network, name)
     const { present } = await epochsOfNetwork(network)
     const wanted = { validators: namesOf(present.validators, name), standbys: namesOf(present.standbys, name) }
-    const epoch = await enter(network, wanted, options)
+    const epoch = await enter(network, { ...wanted, name, does: `removes ${name}` }, options)
     await stopActor(actor)
     for (const what of ['process', 'clock'] as const) noteEnd(network.dir, `${what} ${name}`)
     const shrunk = withValidators(
@@ -177,11 +193,8 @@ export function rekeyValidator(dir: string, name: string, options: ChangeOptions
     }
     await restartActor(actor, undefined, options.signal)
     options.progress(`${name} runs with both keys`)
-    const epoch = await enter(
-      network,
-      { validators: namesOf(present.validators), standbys: namesOf(present.standbys) },
-      options,
-    )
+    const same = { validators: namesOf(present.validators), standbys: namesOf(present.standbys) }
+    const epoch = await enter(network, { ...same, name, does: `gives ${name} a new key` }, options)
     writeKeyFile(actor.keyFile, readIdentity(nextKey).seed)
     editConfig(actor.configFile, () => ({ nextKey: undefined, name }))
     removeFile(nextKey)

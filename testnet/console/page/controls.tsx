@@ -1,10 +1,11 @@
 // Buttons that break the network and mend it, for the validators that are chosen in the ring. Buttons and
 // commands can end each other's faults. A click adds to earlier delays, whereas `testnet delay` replaces them.
-import { useState } from 'preact/hooks'
+import { useEffect, useState } from 'preact/hooks'
 import type { Now } from '../../../cli/console/api.ts'
-import { api, type Refusal } from '../../../cli/console/page/client.ts'
+import { api, isUnanswered, type Refusal } from '../../../cli/console/page/client.ts'
 import { Problem } from '../../../cli/console/page/parts.tsx'
 import type { Control } from '../controls.ts'
+import type { SavedSteps } from '../steps.ts'
 
 const delayMs = 200
 const clockMs = 5_000
@@ -21,9 +22,16 @@ function save(name: string, text: string): void {
 export function Controls({ now, chosen }: { readonly now: Now; readonly chosen: readonly string[] }) {
   const [isBusy, setBusy] = useState(false)
   const [problem, setProblem] = useState<Refusal>()
+  const [differences, setDifferences] = useState<readonly string[]>([])
+  // That a process does not run or answer may be over once a fault has ended, or a validator is back.
+  useEffect(
+    () => setProblem(shown => (shown?.code === 'stopped' || (shown && isUnanswered(shown)) ? undefined : shown)),
+    [now.faults?.filter(({ to }) => !to).length, now.validators.filter(({ state }) => state === 'dead').length],
+  )
   const act = async (work: () => Promise<unknown>): Promise<void> => {
     setBusy(true)
     setProblem(undefined)
+    setDifferences([])
     await work().catch(setProblem)
     setBusy(false)
   }
@@ -33,8 +41,11 @@ export function Controls({ now, chosen }: { readonly now: Now; readonly chosen: 
       {label}
     </button>
   )
-  const steps = async (): Promise<void> =>
-    save('by-hand.yaml', (await api<{ experiment: string }>('/steps')).experiment)
+  const steps = async (): Promise<void> => {
+    const saved = await api<SavedSteps>('/steps')
+    save('by-hand.yaml', saved.experiment)
+    setDifferences(saved.differences)
+  }
   return (
     <div class="controls">
       <small>{nodes.length === 0 ? 'Choose validators in the ring to break them.' : `With ${nodes.join(', ')}:`}</small>
@@ -59,6 +70,9 @@ export function Controls({ now, chosen }: { readonly now: Now; readonly chosen: 
         </button>
         {button('Clear steps', { action: 'clear' }, now.faults?.some(({ to }) => to !== undefined) ?? false)}
       </p>
+      {differences.length > 0 && (
+        <p class="problem unknown">The saved file differs from what was done. {differences.join(' ')}</p>
+      )}
       {problem && <Problem of={problem} />}
     </div>
   )

@@ -32,7 +32,7 @@ export function idleIn(fault: Fault, at: number, manifest: Manifest): Flaw[] {
       return [{ path: [...path, 'tricks'], message: 'none works with this key', hint: `write ${fitting.join(' or ')}` }]
   }
   if (
-    network.validators === 1 &&
+    nodesOf(manifest).length === 1 &&
     ('links' in fault || ['cut', 'partition', 'isolate', 'bridge', 'topology', 'followLeader'].includes(fault.action))
   )
     return [{ path, message: 'one validator has no links to others', hint: 'write "validators: 4" under network' }]

@@ -78,7 +78,7 @@ test('the report has every fault at its time, also of a validator whose clock is
   await until('v2', 'voting')
   const { faults, nodes, startedAt } = await report()
   expect(faults.map(({ text }) => text)).toEqual([
-    'all links: 20 ms longer',
+    'all links among v1 v2 v3: 20 ms longer',
     'v1 v2 – v3: cut',
     'v1 – v2 v3: cut',
     'relay restarted',
@@ -114,7 +114,12 @@ test('what joins gets ports from the base port on, and the report follows a chan
 
   await testnet('remove-validator v1')
   await until('v4', 'voting')
-  const { nodes, reasons } = await report()
+  const { nodes, reasons, faults } = await report()
+  expect(faults.slice(-3).map(({ text, skipped }) => skipped ?? text)).toEqual([
+    'a charter admits v4 as a non-voting node',
+    'a charter adds v4',
+    'a charter removes v1',
+  ])
   expect(reasons).toEqual([])
   expect(nodes.map(({ name, states }) => `${name} ${states.at(-1)!.state}`)).toEqual([
     'v1 retired',
@@ -133,7 +138,13 @@ test('the status shows the wrong clock of a dead process, and no fault outlasts 
   for (const line of ['clock bank +3600s', 'kill bank', 'delay 20ms']) await testnet(line)
   expect((await status()).bank).toMatchObject({ state: 'dead', clock: { offsetMs: 3_600_000 } })
   await testnet('down')
+  const between = Date.now()
+  await testnet('down')
   await testnet('up --detach')
+  const { faults, startedAt } = await report()
+  const [down, ...again] = faults.filter(({ text }) => text.includes('from testnet down to testnet up'))
+  expect([down!.skipped, again]).toEqual([undefined, []])
+  expect(between - Date.parse(startedAt!)).toSatisfy((at: number) => down!.fromMs <= at && at < down!.toMs)
   const { bank, links } = await status()
   expect([bank.clock, links]).toEqual([undefined, []])
 })

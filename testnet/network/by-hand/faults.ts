@@ -33,10 +33,10 @@ export const byHand = {
 
   resume: (actor: Actor): Promise<void> => hold(actor),
 
-  /** Every start of a process ends its fault in the journal, and so does this one. */
+  /** A kill ends when the start is ordered, as in an experiment. A restart ends when the process is ready. */
   async restart(actor: Actor, launch?: Launch): Promise<void> {
-    if (processesOf(actor).length > 0)
-      note(actor.dir, `process ${actor.name}`, [faultOf(actor, 'restart', 'restarted')])
+    const faults = processesOf(actor).length > 0 ? [faultOf(actor, 'restart', 'restarted')] : []
+    note(actor.dir, `process ${actor.name}`, faults)
     await restartActor(actor, launch)
   },
 

@@ -8,12 +8,15 @@ import type { ActiveFault } from '../intended.ts'
 import { jsonLines } from '../logs.ts'
 
 export interface NotedFault extends ActiveFault {
-  readonly action: 'kill' | 'pause' | 'restart' | 'clockSkew' | 'partition' | 'delay'
+  readonly action: 'kill' | 'pause' | 'restart' | 'clockSkew' | 'partition' | 'delay' | 'changeValidators'
   readonly nodes: readonly string[]
   readonly text: string
+  /** For a charter: who has validated before it, and who does after it. */
+  readonly validators?: { readonly before: readonly string[]; readonly after: readonly string[] }
 }
 
-type Subject = `process ${string}` | `clock ${string}` | 'links'
+/** The only fault of the `network` is that it is down. */
+type Subject = `process ${string}` | `clock ${string}` | 'links' | 'charter' | 'network'
 
 /** From `at` on, in milliseconds since 1970, the subject has exactly these faults. */
 export interface Note {
@@ -29,14 +32,20 @@ export const readJournal = (dir: string): Note[] => jsonLines<Note>(fileIn(dir))
 export const faultsOf = (dir: string, subject: Subject): readonly NotedFault[] =>
   readJournal(dir).findLast(noted => noted.subject === subject)?.faults ?? []
 
-export function note(dir: string, subject: Subject, faults: readonly NotedFault[]): void {
-  fs.appendFileSync(fileIn(dir), `${toJson({ at: Date.now(), subject, faults })}\n`)
+export function note(dir: string, subject: Subject, faults: readonly NotedFault[], at = Date.now()): void {
+  fs.appendFileSync(fileIn(dir), `${toJson({ at, subject, faults })}\n`)
 }
 
-/** Notes that the faults of a subject have ended, or those of all subjects. */
+/** Notes that the faults of a subject have ended, or those of all subjects but the `network`. */
 export function noteEnd(dir: string, only?: Subject): void {
   for (const [subject, notes] of groupBy(readJournal(dir), ({ subject }) => subject))
-    if (subject === (only ?? subject) && notes.at(-1)!.faults.length > 0) note(dir, subject, [])
+    if ((only ? subject === only : subject !== 'network') && notes.at(-1)!.faults.length > 0) note(dir, subject, [])
+}
+
+/** Notes a step that is over at once. */
+export function noteMoment(dir: string, subject: Subject, step: Omit<NotedFault, 'sinceMs'>): void {
+  const at = Date.now()
+  for (const faults of [[{ ...step, sinceMs: at }], []]) note(dir, subject, faults, at)
 }
 
 /** A fault from its beginning to its end, which it lacks while it lasts. */
