@@ -6,6 +6,7 @@
 // figures on its first page or the list of blocks. A token's page lacks the payments that were declined at once.
 import { join } from 'node:path'
 import type { FastifyInstance } from 'fastify'
+import type { TokenUse } from '../../node/auditor/reports/tokens.ts'
 import { identityOf, type PartyHome } from '../../node/party/party-home.ts'
 import { serviceNamed } from '../../node/party/services.ts'
 import { ownService } from '../../node/platform/http/client.ts'
@@ -14,12 +15,12 @@ import { statOf } from '../../node/platform/runtime/files.ts'
 import { openWalletHome } from '../../node/wallet/home.ts'
 import { fromHex, toHex } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
-import { counted, type Json } from '../../proto/formatting.ts'
+import type { Json } from '../../proto/formatting.ts'
 import { decodeRecordVerdict } from '../../proto/verdict.ts'
 import { listEvidence, showEvidence } from '../evidence/evidence.ts'
 import type { Asked } from '../node/status.ts'
-import { showToken } from '../token/show.ts'
-import type { Gathered, Purchase } from './api.ts'
+import { showToken, type TokenHistory } from '../token/show.ts'
+import type { Gathered } from './api.ts'
 
 const isUnknown = (error: unknown): boolean => error instanceof MupibError && error.code === 'not_found'
 
@@ -41,11 +42,11 @@ const askAny = <T>(auditors: readonly PartyHome[], path: string): Promise<readon
   firstOf(auditors.map(async home => [await askAuditor<T>(home, path), home] as const))
 
 /** Returns the rows that all auditors list in a field, and why some did not. Throws `not_found` if there is none. */
-async function askAll(auditors: readonly PartyHome[], path: string, field: string): Promise<Gathered<Json>> {
+async function askAll<T = Json>(auditors: readonly PartyHome[], path: string, field: string): Promise<Gathered<T>> {
   if (auditors.length === 0) throw noKeyError()
   const gaps: string[] = []
   const lists = auditors.map(home =>
-    askAuditor<Record<string, Json[]>>(home, path).then(
+    askAuditor<Record<string, T[]>>(home, path).then(
       answer => answer[field]!.map(row => ({ ...row, auditor: home.name })),
       error => {
         gaps.push(`${home.name} is left out: ${toMupibError(error).message}`)
@@ -73,18 +74,21 @@ async function recordOf(auditor: PartyHome, digest: string, serial: string): Pro
   }
 }
 
-/** A token's page shows so many of its payments. */
-const usesMax = 20
+/** What the console knows of a serial. A forged token has uses, but no validator knows its history. */
+export interface ShownToken {
+  readonly history: TokenHistory | undefined
+  readonly uses: Gathered<TokenUse>
+}
 
-/** Returns the payments in which a token came to the auditors, the oldest first. */
-async function usesOf(auditors: readonly PartyHome[], serial: string): Promise<Gathered<Purchase>> {
-  if (auditors.length === 0) return { rows: [], gaps: [] }
-  const { rows, gaps } = await askAll(auditors, `/uses/${encodeURIComponent(serial)}`, 'payments')
-  const found = await Promise.all(
-    rows.slice(0, usesMax).map(row => askAny<Purchase>(auditors, `/purchases/${row.digest}`)),
-  )
-  const more = rows.length > usesMax ? [`this token is in ${counted(rows.length - usesMax, 'more payment')}`] : []
-  return { rows: found.map(([one]) => one).sort((a, b) => a.takenAt - b.takenAt), gaps: [...gaps, ...more] }
+/** Throws `not_found` unless the token was published or an auditor has seen it, and otherwise like `showToken`. */
+async function tokenOf(auditors: readonly PartyHome[], asked: Asked, serial: string): Promise<ShownToken> {
+  const path = `/uses/${encodeURIComponent(serial)}`
+  const uses = auditors.length > 0 ? await askAll<TokenUse>(auditors, path, 'payments') : { rows: [], gaps: [] }
+  const history = await showToken(asked, serial).catch(error => {
+    if (!isUnknown(error) || uses.rows.length === 0) throw error
+    return undefined
+  })
+  return { history, uses }
 }
 
 /** Returns the key of a user whose wallet is in the folder. No auditor knows a user whose payments vendors have refused. */
@@ -124,8 +128,7 @@ export function addLookups(
   genesis: string | undefined,
 ): void {
   const withGenesis = { ...asked, ...(genesis === undefined ? {} : { genesis }) }
-  api.get<Named>('/tokens/:name', ({ params: { name } }) => showToken(withGenesis, name))
-  api.get<Named>('/uses/:name', ({ params: { name } }) => usesOf(auditors, name))
+  api.get<Named>('/tokens/:name', ({ params: { name } }) => tokenOf(auditors, withGenesis, name))
   api.get<{ Querystring: Record<string, string> }>('/purchases', ({ query }) =>
     askAll(auditors, `/purchases?${new URLSearchParams(query)}`, 'purchases'),
   )

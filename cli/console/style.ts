@@ -82,7 +82,7 @@ code { font: 0.86rem/1.5 ui-monospace, SFMono-Regular, Menlo, Consolas, "Liberat
 .quarters > .card { margin: 0; }
 .proof p { margin: 0.3rem 0; }
 .wrapped { white-space: normal; }
-.tokens { display: flex; flex-wrap: wrap; gap: 0.3rem; }
+.tokens { display: flex; flex-wrap: wrap; align-items: baseline; gap: 0.3rem; }
 .facts { margin: 0.7rem 0; }
 .facts div { display: flex; flex-wrap: wrap; gap: 0 1rem; padding: 0.15rem 0; }
 .facts dt { flex: 0 0 11rem; color: var(--muted); }

@@ -97,6 +97,28 @@ describe.skipIf(!chromium)(`the console in Chromium${chromiumNote}`, () => {
       `(form => { form.what.value = '${text}'; form.requestSubmit() })(document.querySelector('search form'))`,
     )
   const voting = `document.querySelectorAll('.validator[aria-label*="voting"]').length`
+  const choose = (name: string): Promise<unknown> =>
+    browser.read(
+      `document.querySelector('.validator[aria-label^="${name},"]').dispatchEvent(new Event('click', { bubbles: true }))`,
+    )
+  // The buttons are disabled until the last step is answered, which may be after the ring has shown it.
+  const press = async (label: string): Promise<void> => {
+    const button = `[...document.querySelectorAll('.controls button:enabled')].find(one => one.innerText === '${label}')`
+    await browser.until(button)
+    await browser.read(`${button}.click()`)
+  }
+  const pressSave = async (): Promise<string> => {
+    await browser.read(`window.saved = undefined
+      URL.createObjectURL = blob => (window.saved = blob.text(), '')
+      HTMLAnchorElement.prototype.click = () => {}`)
+    await press('Save steps as experiment')
+    return browser.readWhenSet<string>('window.saved')
+  }
+  const mupib = async (line: string) => {
+    const { exitCode, output, errors } = await runProgram([...line.split(' '), '--dir', network.files.dir])
+    expect(exitCode, errors).toBe(0)
+    return JSON.parse(output)
+  }
 
   test('shows four validators on opening, and takes the secret out of the address', async () => {
     await browser.goto(server.url)
@@ -114,16 +136,6 @@ describe.skipIf(!chromium)(`the console in Chromium${chromiumNote}`, () => {
   })
 
   test('the faults that were clicked are those that their saved file has in a simulation', async () => {
-    const choose = (name: string): Promise<unknown> =>
-      browser.read(
-        `document.querySelector('.validator[aria-label^="${name},"]').dispatchEvent(new Event('click', { bubbles: true }))`,
-      )
-    // The buttons are disabled until the last step is answered, which may be after the ring has shown it.
-    const press = async (label: string): Promise<void> => {
-      const button = `[...document.querySelectorAll('.controls button:enabled')].find(one => one.innerText === '${label}')`
-      await browser.until(button)
-      await browser.read(`${button}.click()`)
-    }
     await browser.goto(server.url)
     await browser.until(`${voting} === 4`)
     await choose('v4')
@@ -142,11 +154,8 @@ describe.skipIf(!chromium)(`the console in Chromium${chromiumNote}`, () => {
     await press('Right time')
     await press('Heal all links')
     await browser.until(`!document.querySelector('.link.cut') && !${shows('still so')}`)
-    await browser.read(`URL.createObjectURL = blob => (window.saved = blob.text(), '')
-      HTMLAnchorElement.prototype.click = () => {}`)
-    await press('Save steps as experiment')
     const file = path.join(scratch.folder, 'by-hand.yaml')
-    fs.writeFileSync(file, await browser.readWhenSet<string>('window.saved'))
+    fs.writeFileSync(file, await pressSave())
     await browser.goto(server.url)
 
     const clicked = (await ask<Now>(server, '/now')).faults!
@@ -179,6 +188,25 @@ describe.skipIf(!chromium)(`the console in Chromium${chromiumNote}`, () => {
     )
   }, 300_000)
 
+  test('a fault that is still on is saved with all its time, even from before the steps were cleared', async () => {
+    await choose('v2')
+    const beforeKill = Date.now()
+    await press('Kill')
+    await browser.until(shows('still so'))
+    const afterKill = Date.now()
+    await browser.until(`/^([89]|\\d\\d+) s ago v2 killed/m.test(document.querySelector('.happenings').innerText)`)
+    await press('Clear steps')
+    await browser.until(`document.querySelectorAll('.happenings .broken').length === 1`)
+    const beforeSave = Date.now()
+    const { faults, phases, about } = parseManifest(await pressSave(), 'by-hand.yaml')
+    expect([faults, about]).toMatchObject([[{ action: 'kill', nodes: ['v2'], at: 0, lasts: undefined }], ''])
+    expect(phases.faults).toBeGreaterThanOrEqual(beforeSave - afterKill)
+    expect(phases.faults).toBeLessThanOrEqual(Date.now() - beforeKill)
+    await mupib('testnet restart v2')
+    await browser.goto(server.url)
+    await browser.until(`${voting} === 4`)
+  }, 120_000)
+
   test('keeps each fault of links until they are healed', async () => {
     const control = (given: object): Promise<unknown> => ask(server, '/controls', given)
     await control({ action: 'delay', nodes: [], ms: 20 })
@@ -193,7 +221,7 @@ describe.skipIf(!chromium)(`the console in Chromium${chromiumNote}`, () => {
     ])
     const open = async () => (await ask<Now>(server, '/now')).faults!.flatMap(({ text, to }) => (to ? [] : text))
     expect(await open()).toEqual([
-      'all links: 20 ms longer',
+      'all links among v1 v2 v3 v4: 20 ms longer',
       'v1 – v2 v3 v4: 30 ms longer',
       'v1 v2 v3 – v4: cut',
       'v1 v2 v4 – v3: cut',
@@ -204,14 +232,10 @@ describe.skipIf(!chromium)(`the console in Chromium${chromiumNote}`, () => {
 
   test('a fault is known to the console and to commands, whichever of them begins or ends it', async () => {
     const open = async () => (await ask<Now>(server, '/now')).faults!.flatMap(({ text, to }) => (to ? [] : text))
-    const command = async (line: string): Promise<void> =>
-      expect(await runProgram(['testnet', ...line.split(' '), '--dir', network.files.dir])).toMatchObject({
-        exitCode: 0,
-      })
     await ask(server, '/controls', { action: 'clock', nodes: ['v1'], ms: 50 })
     await ask(server, '/controls', { action: 'partition', nodes: ['v2'] })
     await ask(server, '/controls', { action: 'pause', nodes: ['v2'] })
-    for (const line of ['clock v1 +0', 'delay 20 --link v3,v4', 'heal v1,v2']) await command(line)
+    for (const line of ['clock v1 +0', 'delay 20 --link v3,v4', 'heal v1,v2']) await mupib(`testnet ${line}`)
     expect(await open()).toEqual(['v2 paused', 'v3 – v4: 20 ms longer', 'v2 – v3 v4: cut'])
     await ask(server, '/controls', { action: 'heal' })
     // like `kill -CONT`, which notes nothing
@@ -269,7 +293,7 @@ describe.skipIf(!chromium)(`the console in Chromium${chromiumNote}`, () => {
     for (const line of [...lines, 'user return --user bo --count 1'])
       expect(await runProgram([...line.split(' '), '--dir', network.files.dir]), line).toMatchObject({ exitCode: 0 })
     const [paid, returned] = await firstSerials()
-    // The page asks once, and may ask a validator that lags behind the verdict.
+    // The browser would complain of each request that a lagging validator answers with 404.
     for (const { name } of network.files.validators)
       await eventually(
         async () => expect(await (await fetch(`${httpOf(name)}/tokens/${returned}`)).json()).toHaveProperty('consumed'),
@@ -309,15 +333,14 @@ describe.skipIf(!chromium)(`the console in Chromium${chromiumNote}`, () => {
     const again = purchases.find(({ item }) => item === 'newspaper')!.digest
     const { serials } = await ask<{ serials: string[] }>(server, `/purchases/${again}`)
     await browser.goto(`${origin}/tokens/${serials[0]}`)
-    await browser.until(`${shows('spent twice')} && document.querySelector('.steps a[href="/payments/${again}"]')`)
+    await browser.until(
+      `${shows(`${serials[0]}: 10 duplicate`)} && document.querySelector('.steps a[href="/payments/${again}"]')`,
+    )
 
     const lines = ['bank deposit bo 1', 'user withdraw --user bo --count 1']
     for (const line of [...lines, 'user pay --user bo --vendor vendor-1 --item match --price 1'])
       expect(await runProgram([...line.split(' '), '--dir', network.files.dir]), line).toMatchObject({ exitCode: 0 })
     const waiting = (await firstSerials()).at(-1)
-    // The page may ask a validator that lags behind the token's publication.
-    for (const { name } of network.files.validators)
-      await eventually(async () => expect((await fetch(`${httpOf(name)}/tokens/${waiting}`)).ok).toBe(true), 30_000)
     await browser.goto(`${origin}/tokens/${waiting}`)
     await browser.until(shows('paid, not decided yet'))
     expect(await browser.read(shows('unspent'))).toBe(false)
@@ -402,14 +425,17 @@ describe.skipIf(!chromium)(`the console in Chromium${chromiumNote}`, () => {
       })
     await browser.until(`document.body.innerText.includes('Epoch 2, rules 5, standbys: v5')`)
     await browser.until(shows('Choose validators in the ring'))
-    const saved = async () =>
-      parseManifest((await ask<{ experiment: string }>(server, '/steps')).experiment, 'by-hand.yaml')
-    expect(await saved()).toMatchObject({ network: { validators: 3 }, about: expect.stringContaining('left out') })
+    const saved = async () => parseManifest(await pressSave(), 'by-hand.yaml')
+    const { network: first, faults } = await saved()
+    expect([first.validators, faults.at(-1)]).toMatchObject([4, { action: 'changeValidators', remove: ['v4'] }])
+    await browser.until(shows('cannot repeat "a charter admits v5 as a non-voting node"'))
     await browser.read(`[...document.querySelectorAll('button')].find(one => one.innerText === 'Clear steps').click()`)
     await browser.until(`!document.querySelector('.happenings .broken')`)
-    expect((await saved()).faults).toEqual([])
+    const { experiment } = await ask<{ experiment: string }>(server, '/steps')
+    expect(parseManifest(experiment, 'by-hand.yaml')).toMatchObject({ network: { validators: 3 }, faults: [] })
     await browser.goto(`${new URL(server.url).origin}/tokens/${(await firstSerials())[0]}`)
-    await browser.until(`document.body.innerText.includes('verified in this browser')`)
+    await browser.until(`${shows('verified in this browser')} && ${shows('first had it')}`)
+    expect(await browser.read(`[...document.querySelectorAll('td')].map(cell => cell.innerText)`)).not.toContain('v4')
   }, 120_000)
 
   test('asked nobody beyond loopback, and complained of nothing', () => {
@@ -436,10 +462,13 @@ describe.skipIf(!chromium)(`the console in Chromium${chromiumNote}`, () => {
     fs.writeFileSync(trace, `time,user,vendor,item,price,behaviour\n${purchases.join('')}`)
     expect(await runProgram(['testnet', 'run', trace, '--dir', network.files.dir])).toMatchObject({ exitCode: 0 })
     const { digest } = await (await fetch(`${httpOf('v1')}/blocks/2`)).json()
+    const publication = (await firstSerials())[0]!.replace(/-0$/, '')
+    const { record } = await (await fetch(`${httpOf('v1')}/records/${publication}/arrival`)).json()
     const [{ id }] = (await ask(server, '/evidence')).rows
     for (const [text, view] of [
       [id, `/evidence/${id}`],
-      [digest, '/blocks/2'],
+      [digest.toUpperCase(), '/blocks/2'],
+      [publication, `/records/${record}`],
       [`${id.slice(0, 10)}…${id.slice(-4)}`, `/evidence/${id}`],
       ['forger-1', '/users/forger-1'],
       ['forger-2', '/users/forger-2'],
@@ -453,6 +482,57 @@ describe.skipIf(!chromium)(`the console in Chromium${chromiumNote}`, () => {
     await browser.until(shows('has paid here'))
     await browser.goto(server.url)
   })
+
+  test.for([
+    ['altered', ['01 altered'], 'unspent'],
+    ['double-spend', ['11 valid', '10 duplicate'], 'consumed'],
+    ['forged', ['00 unknown'], 'never published'],
+    ['double-sell', ['11 valid'], 'consumed'],
+  ] as const)(
+    'finds the verdict on the cheat %s by the serial that it has printed',
+    { timeout: 120_000 },
+    async ([kind, verdicts, state]) => {
+      const {
+        serials: [serial],
+        payment,
+      } = await mupib(`testnet cheat ${kind} --user ${kind} --tokens 1`)
+      await search(serial)
+      await browser.until(`location.pathname === '/tokens/${serial}' && ${shows('not decided yet')}`)
+      await mupib(`auditor flush ${kind}`)
+      // The page stays open, and finds the verdict by itself.
+      await browser.until(
+        `!${shows('not decided yet')} && document.querySelectorAll('.proof .pass').length === ${verdicts.length}`,
+      )
+      const badges = await browser.read<string[]>(
+        `[...document.querySelectorAll('.tokens .badge')].map(one => one.innerText)`,
+      )
+      expect(badges.sort()).toEqual(verdicts.map(verdict => `${serial}: ${verdict}`).sort())
+      await browser.until(`document.querySelector('h2 small').innerText === '${state}'`)
+      expect(await browser.read(`document.querySelectorAll('.steps a[href="/payments/${payment}"]').length`)).toBe(1)
+    },
+  )
+
+  test('an open page takes back that a process does not run or answer', async () => {
+    await browser.goto(server.url)
+    await browser.until(`document.querySelector('.validator[aria-label^="v2, voting"]')`)
+    await choose('v2')
+    await press('Kill')
+    await browser.until(`${shows('v2 is dead')} && ${shows('still so')}`)
+    await press('Kill')
+    await browser.until(shows('v2 is not running'))
+    await mupib('testnet restart v2')
+    await browser.until(`!${shows('v2 is not running')}`)
+
+    await mupib('testnet kill auditor')
+    await browser.goto(`${new URL(server.url).origin}/users`)
+    await browser.until(shows('auditor is left out'))
+    await search('nobody')
+    await browser.until(shows('not all could be asked'))
+    await mupib('testnet restart auditor')
+    await browser.until(
+      `${shows('not verified yet')} && !${shows('is left out')} && ${shows('Nothing here is called that')}`,
+    )
+  }, 120_000)
 
   test("finds an old payment by its short form, and lists it among its vendor's", async () => {
     const trace = path.join(scratch.folder, 'many.csv')
@@ -502,6 +582,10 @@ describe.skipIf(!chromium)(`the console in Chromium${chromiumNote}`, () => {
     await ask(own, '/controls', { action: 'clock', nodes: ['v1'], ms: 50 })
     await placed.stop()
     const ended = { to: expect.any(Number) }
-    expect((await ask<Now>(own, '/now')).faults).toMatchObject([ended, ended])
+    expect((await ask<Now>(own, '/now')).faults).toMatchObject([
+      ended,
+      ended,
+      { text: expect.stringContaining('is down') },
+    ])
   })
 })

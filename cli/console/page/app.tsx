@@ -108,7 +108,7 @@ function App({ extras }: { extras: PageExtras }) {
             </a>
           ))}
         </nav>
-        {now && <Search now={now} />}
+        {now && <Search key={path} now={now} />}
       </header>
       <main>
         {problem && <Problem of={problem} />}

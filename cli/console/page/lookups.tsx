@@ -1,18 +1,18 @@
 // What can be looked up: blocks, records, tokens and payments. What validators certified is verified before it is shown.
-import type { ComponentChildren } from 'preact'
+import type { TokenUse } from '../../../node/auditor/reports/tokens.ts'
 import { toHex } from '../../../proto/bytes.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { counted } from '../../../proto/formatting.ts'
 import { formatAmount } from '../../../proto/money.ts'
-import { hasSerial, placeOf, serialText } from '../../../proto/payment/serial.ts'
+import { hasSerial, serialText } from '../../../proto/payment/serial.ts'
 import type { ProvedBlock } from '../../../proto/proof.ts'
 import { parseSerial } from '../../../proto/serial.ts'
 import type { RecordVerdict, TokenVerdict } from '../../../proto/verdict.ts'
-import type { TokenHistory } from '../../token/show.ts'
-import type { Gathered, Now, Purchase } from '../api.ts'
+import type { Now, Purchase } from '../api.ts'
+import type { ShownToken } from '../lookups.ts'
 import { api } from './client.ts'
 import { PurchaseTable } from './network.tsx'
-import { Answered, Badge, Card, count, Facts, Gaps, Hex, Table, time, useAnswer } from './parts.tsx'
+import { Answered, Badge, Card, count, Facts, Gaps, Hex, nodesOf, Table, time, useAnswer, verdicts } from './parts.tsx'
 import { RecordLink, Spread } from './spread.tsx'
 import { type ShownRecord, type Trusted, trusted, type Verified, verifiedBlock, verifiedRecord } from './verify.ts'
 
@@ -42,24 +42,28 @@ function Proof({ by: { epochs }, of: { value, witnesses } }: { by: Trusted; of: 
   )
 }
 
+/** The manual's words for those reasons of the verdict 00 that are not an unknown token. */
+const lateWords: Partial<{ [Reason in TokenVerdict['reason']]: string }> = {
+  expired: 'expired',
+  payload_decided: 'in a payment that has already failed',
+}
+
 function TokenBadge({ by, token }: { by: Trusted; token: TokenVerdict }) {
+  const { verdict, reason } = token
   const serial = serialText(by.members, token.bank, token.publication, token.index)
-  const reason = token.reason === 'valid' ? 'valid' : token.reason.replaceAll('_', ' ')
+  const word = verdict === '00' ? (lateWords[reason] ?? 'unknown') : verdicts.find(([code]) => code === verdict)![1]
   return (
     <a
-      class={`badge ${token.verdict === '11' ? 'pass' : 'fail'}`}
+      class={`badge ${verdict === '11' ? 'pass' : 'fail'}`}
       href={`/tokens/${serial}`}
-      title={`${token.verdict}: ${reason}${token.charged ? ', charged to the user' : ''}`}
+      title={`${reason.replaceAll('_', ' ')}${token.charged ? ', charged to the user' : ''}`}
     >
-      {serial} {token.verdict === '11' ? '' : reason}
+      {serial}: {verdict} {word}
     </a>
   )
 }
 
 type Record = { readonly by: Trusted; readonly record: Verified<ShownRecord> }
-
-/** A standby may be an archive, which has what the validators have pruned. */
-const nodesOf = ({ validators, others }: Now): string[] => [...validators, ...others].map(({ name }) => name)
 
 const recordOf = async (now: Now, digest: string): Promise<Record> => ({
   by: await trusted(),
@@ -103,7 +107,7 @@ const Records = ({ by, of }: { by: Trusted; of: readonly RecordVerdict[] }) => (
 export const RecordView = ({ now, digest }: { now: Now; digest: string }) => (
   <>
     <DecidedRecord now={now} digest={digest} />
-    <Spread record={digest} of="it" />
+    <Spread now={now} record={digest} of="it" />
   </>
 )
 
@@ -172,109 +176,121 @@ export function BlockView({ now, height }: { now: Now; height: number }) {
   )
 }
 
-/** Returns where a token was consumed, by the certified record alone. Throws `bad_proof` if it was not in this one. */
-async function consumptionOf(now: Now, serial: string, digest: string) {
-  const decided = await recordOf(now, digest)
-  const { verdict, transactions } = decided.record.value
-  const place = placeOf(transactions, hasSerial(decided.by.members, parseSerial(serial)))
-  if (!place?.isConsumed) throw new MupibError('bad_proof', `a validator names a record that did not consume ${serial}`)
-  const signer = decided.by.members.ofCertificate(verdict.signer)?.name ?? 'a certificate that is newer than genesis'
-  const { payload } = transactions[place.transaction]!
-  return { decided, consumed: { record: digest, by: signer, user: verdict.user && toHex(verdict.user.key), payload } }
+const PaymentOf = ({ digest, user }: TokenUse) => (
+  <>
+    with payment{' '}
+    <a href={`/payments/${digest}`}>
+      <Hex of={digest} />
+    </a>{' '}
+    of <a href={`/users/${user}`}>{/^[0-9a-f]{64}$/.test(user) ? <Hex of={user} /> : user}</a>
+  </>
+)
+
+/** A use that a record has decided. `isConsuming` if a validator says that this one has consumed the token. */
+type Decided = TokenUse & { readonly record: string; readonly isConsuming?: boolean }
+
+/** Returns the certified verdicts on a serial in one payment. Throws `bad_proof` if the record does not bear out the use. */
+async function verdictsOn(now: Now, serial: string, { record: digest, digest: payment, isConsuming }: Decided) {
+  const { by, record } = await recordOf(now, digest)
+  const tokens = record.value.transactions
+    .flatMap(({ payload, tokens }) => (payload === payment ? tokens : []))
+    .filter(hasSerial(by.members, parseSerial(serial)))
+  if (tokens.some(({ use }) => !isConsuming || use === 'consumed')) return { by, record, tokens }
+  throw new MupibError('bad_proof', `the record ${digest} does not have the use of ${serial} that it was said to have`)
 }
 
-export function TokenView({ now, serial }: { now: Now; serial: string }) {
-  const answer = useAnswer(async () => {
-    const token = await api<TokenHistory>(`/tokens/${encodeURIComponent(serial)}`)
-    const uses = await api<Gathered<Purchase>>(`/uses/${encodeURIComponent(serial)}`)
-    return { token, uses, use: token.consumed && (await consumptionOf(now, serial, token.consumed.record)) }
-  }, [serial])
+function DecidedUse({ now, serial, use }: { now: Now; serial: string; use: Decided }) {
+  const answer = useAnswer(() => verdictsOn(now, serial, use), [serial, use.record, use.digest])
   return (
     <Answered answer={answer}>
-      {({ token, uses, use }) => {
-        const { redemption } = token
-        const { consumed, decided } = use ?? {}
-        const height = decided?.record.value.height
-        const steps: [string, ComponentChildren][] = [
-          [
-            'issued',
-            `${time(token.issuedAt)} by ${token.bank}, worth ${formatAmount(token.value, now.currency)}; to be paid by ${time(token.payBy)}`,
-          ],
-        ]
-        if (consumed && decided)
-          steps.push(
-            consumed.user === undefined
-              ? ['returned', 'to its bank']
-              : [
-                  'paid',
-                  <>
-                    with payment{' '}
-                    <a href={`/payments/${consumed.payload}`}>
-                      <Hex of={consumed.payload} />
-                    </a>{' '}
-                    of user{' '}
-                    <a href={`/users/${consumed.user}`}>
-                      <Hex of={consumed.user} />
-                    </a>
-                  </>,
-                ],
-            [
-              'decided',
-              <>
-                in <a href={`/blocks/${height}`}>block {height}</a>,{' '}
-                <a href={`/records/${consumed.record}`}>record of {consumed.by}</a>, {time(decided.record.value.time)}
-              </>,
-            ],
-          )
-        if (redemption)
-          steps.push([
-            'redeemed',
-            <>
-              {time(redemption.time)}: the bank paid the auditor with key <Hex of={redemption.auditor} />
-            </>,
-          ])
-        const others = uses.rows.filter(({ digest }) => digest !== consumed?.payload)
-        for (const { digest, user, answer: said } of others)
-          steps.push([
-            said === 'approved' ? (consumed ? 'spent twice' : 'paid') : 'offered',
-            <>
-              with payment{' '}
-              <a href={`/payments/${digest}`}>
-                <Hex of={digest} />
-              </a>{' '}
-              of <a href={`/users/${user}`}>{user}</a>, by the auditor's word: {said}
-            </>,
-          ])
-        const isPaid = token.state === 'unspent' && others.some(one => one.answer === 'approved')
-        if (isPaid)
-          steps.push(['not decided yet', 'the validators asked know of no use on the ledger; that has no proof'])
-        else if (!consumed)
-          steps.push([
-            token.state,
-            token.state === 'expired' ? time(token.expiry) : 'the validators asked know of no use; that has no proof',
-          ])
+      {({ by, record, tokens }) => {
+        const { height, verdict, time: decidedAt } = record.value
         return (
           <>
-            <Card title={`Token ${serial}`} note={isPaid ? 'paid, not decided yet' : token.state}>
-              <Gaps of={uses.gaps} />
-              <ol class="steps">
-                {steps.map(([what, words], at) => (
-                  <li key={at}>
-                    <strong>{what}</strong> {words}
-                  </li>
-                ))}
-              </ol>
-              {decided && <Proof by={decided.by} of={decided.record} />}
-              {decided && consumed && <Payments {...decided} only={consumed.payload} />}
-            </Card>
-            <Spread record={`${token.bank}-${parseSerial(serial).publication}`} of="its publication" />
-            {consumed && (
-              <Spread record={consumed.record} of={consumed.user === undefined ? 'its return' : 'its token block'} />
-            )}
+            <strong>{verdict.user ? 'paid' : 'returned'}</strong>{' '}
+            {verdict.user ? <PaymentOf {...use} /> : 'to its bank'}
+            <p class="tokens">
+              {tokens.map((token, at) => (
+                <TokenBadge key={at} by={by} token={token} />
+              ))}
+              {tokens.some(({ use }) => use === 'consumed') ? 'consumed' : 'decided'} by record
+              <RecordLink digest={use.record} /> in <a href={`/blocks/${height}`}>block {count(height)}</a>
+              <small>{time(decidedAt)}</small>
+            </p>
+            <Proof by={by} of={record} />
           </>
         )
       }}
     </Answered>
+  )
+}
+
+/** Returns the use that has consumed the token, and then all others that auditors know. */
+function usesIn({ history, uses: { rows } }: ShownToken): (TokenUse | Decided)[] {
+  if (!history?.consumed) return [...rows]
+  const { payload: digest, record, user } = history.consumed
+  // The auditor may not have heard yet that its block is decided.
+  const same = rows.find(use => use.digest === digest && (use.record ?? record) === record)
+  return [{ digest, record, user: same?.user ?? user, isConsuming: true }, ...rows.filter(use => use !== same)]
+}
+
+export function TokenView({ now, serial }: { now: Now; serial: string }) {
+  const answer = useAnswer(() => api<ShownToken>(`/tokens/${encodeURIComponent(serial)}`), [serial])
+  return <Answered answer={answer}>{token => <Token now={now} serial={serial} token={token} />}</Answered>
+}
+
+function Token({ now, serial, token }: { now: Now; serial: string; token: ShownToken }) {
+  const { history } = token
+  const { state = 'never published', consumed, redemption } = history ?? {}
+  const uses = usesIn(token)
+  const isWaiting = state === 'unspent' && uses.some(({ record }) => record === undefined)
+  return (
+    <>
+      <Card title={`Token ${serial}`} note={isWaiting ? 'paid, not decided yet' : state}>
+        <Gaps of={token.uses.gaps} />
+        <ol class="steps">
+          {history && (
+            <li>
+              <strong>issued</strong> {time(history.issuedAt)} by {history.bank}, worth{' '}
+              {formatAmount(history.value, now.currency)}; to be paid by {time(history.payBy)}
+            </li>
+          )}
+          {uses.map(({ record, ...use }) => (
+            <li key={`${record} ${use.digest}`}>
+              {record ? (
+                <DecidedUse now={now} serial={serial} use={{ ...use, record }} />
+              ) : (
+                <>
+                  <strong>paid</strong> <PaymentOf {...use} />, by the auditor's word; not decided yet
+                </>
+              )}
+            </li>
+          ))}
+          {redemption && (
+            <li>
+              <strong>redeemed</strong> {time(redemption.time)}: the bank paid the auditor with key{' '}
+              <Hex of={redemption.auditor} />
+            </li>
+          )}
+          {!consumed && !isWaiting && (
+            <li>
+              <strong>{state}</strong>{' '}
+              {state === 'expired' ? time(history!.expiry) : "by the validators' word, which has no proof"}
+            </li>
+          )}
+        </ol>
+      </Card>
+      {history && (
+        <Spread now={now} record={`${history.bank}-${parseSerial(serial).publication}`} of="its publication" />
+      )}
+      {consumed && (
+        <Spread
+          now={now}
+          record={consumed.record}
+          of={consumed.kind === 'tokenBlock' ? 'its token block' : 'its return'}
+        />
+      )}
+    </>
   )
 }
 
@@ -314,7 +330,7 @@ export function PaymentView({ now, digest }: { now: Now; digest: string }) {
               </>
             )}
           </Card>
-          {purchase.record && <Spread record={purchase.record} of="its token block" />}
+          {purchase.record && <Spread now={now} record={purchase.record} of="its token block" />}
         </>
       )}
     </Answered>

@@ -57,7 +57,7 @@ function Chain({ blocks }: { blocks: readonly NewBlock[] }) {
       {blocks.map(({ height, records, tokens }) => {
         const words = verdicts
           .filter(([verdict]) => tokens[verdict] > 0)
-          .map(([verdict, name]) => `${tokens[verdict]} ${name}`)
+          .map(([verdict, name]) => `${tokens[verdict]} ${name} (${verdict})`)
         return (
           <li key={height}>
             <a

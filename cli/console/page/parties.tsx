@@ -193,7 +193,7 @@ interface Vendor {
 
 export function VendorView({ now, name }: { now: Now; name: string }) {
   const answer = useAnswer(() => api<Gathered<Vendor>>(`/vendors/${encodeURIComponent(name)}`), [name])
-  const newest = useAnswer(() => api<Gathered<Purchase>>(`/purchases?vendor=${encodeURIComponent(name)}`), [name], true)
+  const newest = useAnswer(() => api<Gathered<Purchase>>(`/purchases?vendor=${encodeURIComponent(name)}`), [name])
   return (
     <Answered answer={answer}>
       {({ rows, gaps }) => (

@@ -1,9 +1,9 @@
 // Small parts that all views use.
 import type { ComponentChildren } from 'preact'
-import { useEffect, useState } from 'preact/hooks'
+import { useEffect, useRef, useState } from 'preact/hooks'
 import { counted } from '../../../proto/formatting.ts'
-import type { Tokens } from '../api.ts'
-import { isUnanswered, type Refusal } from './client.ts'
+import type { Now, Tokens } from '../api.ts'
+import type { Refusal } from './client.ts'
 
 const moved = 'mupib-moved'
 
@@ -39,7 +39,7 @@ export function usePath(): string {
   return path
 }
 
-/** How soon a question is repeated that nobody has answered, in milliseconds. */
+/** How soon a question is repeated, in milliseconds. */
 export const againMs = 2_000
 
 export interface Answer<T> {
@@ -47,28 +47,40 @@ export interface Answer<T> {
   readonly error?: Refusal
 }
 
-/** What a promise gives, asked for again whenever one of `inputs` changes, and until somebody answers; on and on if it `isLive`. */
-export function useAnswer<T>(ask: () => Promise<T>, inputs: readonly unknown[], isLive = false): Answer<T> {
+/**
+ * Returns the newest answer to a question. Any answer may become untrue, so the question is repeated while somebody looks
+ * at the page. If one of `inputs` changes, it is another question.
+ */
+export function useAnswer<T>(ask: () => Promise<T>, inputs: readonly unknown[]): Answer<T> {
   const [answer, setAnswer] = useState<Answer<T>>({})
+  // Each drawing brings a new `ask`, which knows the validators of that moment.
+  const newest = useRef(ask)
+  newest.current = ask
   useEffect(() => {
     let isWanted = true
     setAnswer({})
-    const show = (next: Answer<T>): void => {
-      if (isWanted) setAnswer(next)
-      if (isLive || (next.error && isUnanswered(next.error))) setTimeout(() => isWanted && attempt(), againMs)
+    const attempt = async (): Promise<void> => {
+      const began = performance.now()
+      const next =
+        !document.hidden &&
+        (await newest.current().then(
+          value => ({ value }),
+          error => ({ error }),
+        ))
+      if (next && isWanted) setAnswer(next)
+      // An answer that needs all of an auditor's books must leave the auditor most of its time.
+      setTimeout(() => isWanted && attempt(), againMs + 3 * (performance.now() - began))
     }
-    const attempt = (): void =>
-      void ask().then(
-        value => show({ value }),
-        error => show({ error }),
-      )
-    attempt()
+    void attempt()
     return () => {
       isWanted = false
     }
   }, inputs)
   return answer
 }
+
+/** Returns the nodes that belong to the network now. One that does not vote may be an archive, which has what others have pruned. */
+export const nodesOf = ({ validators, others }: Now): string[] => [...validators, ...others].map(({ name }) => name)
 
 // one for all: making a format takes longer than a row of a list may
 const numbers = new Intl.NumberFormat('en')
@@ -128,7 +140,7 @@ export const verdicts = [
   ['11', 'valid', 'first'],
   ['10', 'duplicate', 'second'],
   ['01', 'altered', 'third'],
-  ['00', 'never published', 'fault'],
+  ['00', 'unknown or expired', 'fault'],
 ] as const
 
 export const tokenCount = (tokens: Tokens): number => verdicts.reduce((sum, [verdict]) => sum + tokens[verdict], 0)

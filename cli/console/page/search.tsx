@@ -1,9 +1,9 @@
-// The search field: finds out what somebody means by a number, a serial, a digest or a name.
-import { useState } from 'preact/hooks'
+// The search field: finds out what somebody means by a number, a serial, a publication, a digest or a name.
+import { useEffect, useState } from 'preact/hooks'
 import type { EvidenceItem } from '../../evidence/evidence.ts'
 import type { Gathered, Now, Purchase } from '../api.ts'
 import { api, isUnanswered, type Refusal } from './client.ts'
-import { go, shownInShort } from './parts.tsx'
+import { go, shownInShort, useAnswer } from './parts.tsx'
 import { verifiedBlock } from './verify.ts'
 
 /** Returns the address of a view, if the text means something there. Throws `Refusal`. */
@@ -45,8 +45,16 @@ function meanings(text: string, { validators }: Now): Meaning[] {
     return validators.some(validator => height <= (validator.height ?? 0)) ? [block] : [...others, block]
   }
   if (/-\d+-\d+$/.test(text)) return [viewIf(`/tokens/${name}`), ...others]
-  if (!/^[0-9a-f]{64}$/.test(text)) return others
   const names = validators.map(validator => validator.name)
+  const publication = names.map(
+    (validator): Meaning =>
+      async () => {
+        const path = `/validators/${encodeURIComponent(validator)}/records/${name}/arrival`
+        return `/records/${(await api<{ record: string }>(path)).record}`
+      },
+  )
+  if (/-\d+$/.test(text)) return [...others, ...publication]
+  if (!/^[0-9a-f]{64}$/.test(text)) return others
   const onLedger = names.flatMap((validator): Meaning[] => [
     viewIf(`/records/${text}`, `/validators/${encodeURIComponent(validator)}/records/${text}`),
     async () => {
@@ -57,38 +65,50 @@ function meanings(text: string, { validators }: Now): Meaning[] {
   return [viewIf(`/payments/${text}`, `/purchases/${text}`), ...onLedger, ...others]
 }
 
+/** Returns the view that the text means, or why there is none. */
+async function find(text: string, now: Now): Promise<{ view?: string; problem?: string }> {
+  let unasked: Refusal | undefined
+  for (const meaning of meanings(shownInShort.get(text.replace('...', '…')) ?? text, now))
+    try {
+      const view = await meaning()
+      if (view !== undefined) return { view }
+    } catch (error) {
+      if (isUnanswered(error as Refusal)) unasked ??= error as Refusal
+    }
+  return {
+    problem: unasked ? `Not found, but not all could be asked: ${unasked.message}` : 'Nothing here is called that.',
+  }
+}
+
+/** Goes on looking for what was submitted until it is found, or the user types or leaves the view. */
 export function Search({ now }: { now: Now }) {
-  const [problem, setProblem] = useState('')
-  const find = async (event: SubmitEvent): Promise<void> => {
+  const [field, setField] = useState<HTMLInputElement>()
+  // Names and digests have no capitals.
+  const text = field?.value.trim().toLowerCase()
+  const { view, problem } = useAnswer(async () => (text ? find(text, now) : undefined), [text]).value ?? {}
+  useEffect(() => {
+    if (!view || !field) return
+    field.value = ''
+    setField(undefined)
+    go(view)
+  }, [view])
+  const submit = (event: SubmitEvent): void => {
     event.preventDefault()
-    const field = (event.target as HTMLFormElement).elements.namedItem('what') as HTMLInputElement
-    let unasked: Refusal | undefined
-    const text = field.value.trim()
-    for (const meaning of meanings(shownInShort.get(text.replace('...', '…')) ?? text, now))
-      try {
-        const view = await meaning()
-        if (view === undefined) continue
-        field.value = ''
-        setProblem('')
-        return go(view)
-      } catch (error) {
-        if (isUnanswered(error as Refusal)) unasked ??= error as Refusal
-      }
-    setProblem(unasked ? `Not found, but not all could be asked: ${unasked.message}` : 'Nothing here is called that.')
+    setField((event.target as HTMLFormElement).what)
   }
   return (
     <search>
-      <form onSubmit={find}>
+      <form onSubmit={submit}>
         <input
           name="what"
           aria-label="Look up"
           placeholder="token, payment, user, block, evidence…"
           autocomplete="off"
           spellcheck={false}
-          onInput={() => setProblem('')}
+          onInput={() => setField(undefined)}
           required
         />
-        {problem !== '' && <small role="alert">{problem}</small>}
+        {problem && <small role="alert">{problem}</small>}
       </form>
     </search>
   )

@@ -1,7 +1,8 @@
 // How a record reached each validator. No certificate covers that, so the page gives it as the validators' word.
 import type { SpreadRow } from '../../node/spread.ts'
+import type { Now } from '../api.ts'
 import { api } from './client.ts'
-import { Answered, Card, Hex, milliseconds, Table, time, useAnswer } from './parts.tsx'
+import { Answered, Card, Hex, milliseconds, nodesOf, Table, time, useAnswer } from './parts.tsx'
 
 const wayWords = { client: 'from the client', gossip: 'by gossip', fetch: 'by a fetch' } as const
 
@@ -28,13 +29,17 @@ function cellsOf(row: SpreadRow) {
 }
 
 /** `record` is a digest, or a publication as BANK-NUMBER. */
-export function Spread({ record, of }: { record: string; of: string }) {
+export function Spread({ now, record, of }: { now: Now; record: string; of: string }) {
   const answer = useAnswer(() => api<SpreadRow[]>(`/spread/${encodeURIComponent(record)}`), [record])
+  const nodes = nodesOf(now)
   return (
     <Card title={`How ${of} spread`} note="by each validator's word and clock">
       <Answered answer={answer}>
         {rows => (
-          <Table head={['validator', 'first had it', 'after', 'way', 'from', 'came as']} rows={rows.map(cellsOf)} />
+          <Table
+            head={['validator', 'first had it', 'after', 'way', 'from', 'came as']}
+            rows={rows.filter(({ validator }) => nodes.includes(validator)).map(cellsOf)}
+          />
         )}
       </Answered>
     </Card>

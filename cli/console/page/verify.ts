@@ -89,16 +89,15 @@ async function ask<T extends ProvedBlock>(
 ): Promise<Verified<T>> {
   const by = await trusted()
   const witnesses: Witness[] = []
-  let value: T | undefined
+  const proofs: (T | undefined)[] = []
   let refusal: unknown
   await Promise.all(
-    validators.map(async name => {
+    validators.map(async (name, at) => {
       try {
         const shown = await api<Shown>(`/validators/${encodeURIComponent(name)}${path}`)
         // whatever cannot even be read was not certified either
         try {
-          const proved = verify(shown, by)
-          if (!value || proved.epoch >= value.epoch) value = proved
+          proofs[at] = verify(shown, by)
           witnesses.push({ name, says: 'agrees', why: '' })
         } catch (error) {
           refusal = error
@@ -114,6 +113,8 @@ async function ask<T extends ProvedBlock>(
       }
     }),
   )
+  // Validators may show different signers. Their order decides, so that a repeated question gets the same answer.
+  const [value] = proofs.filter(proved => proved !== undefined).sort((a, b) => b.epoch - a.epoch)
   if (value === undefined) throw refusal
   return { value, witnesses: witnesses.sort((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true })) }
 }

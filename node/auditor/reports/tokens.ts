@@ -1,12 +1,13 @@
 // What the auditor knows of one token: the proof of its verdict, and the payments in which it came. The ledger itself
 // names only the payment that consumed it.
 
+import { toHex } from '../../../proto/bytes.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { banksOf, placeOf, type TokenPlace } from '../../../proto/payment/serial.ts'
 import { createProof, proofToJson } from '../../../proto/proof.ts'
 import { parseSerial } from '../../../proto/serial.ts'
-import type { TokenVerdict, TransactionVerdict } from '../../../proto/verdict.ts'
+import { decodeRecordVerdict, type TokenVerdict, type TransactionVerdict } from '../../../proto/verdict.ts'
 import type { Auditor } from '../auditor.ts'
 import { openPaymentsIn } from '../authorization/user-queue.ts'
 import { transactionsOf } from '../store.ts'
@@ -37,26 +38,40 @@ export async function tokenProof(auditor: Auditor, serial: string, payload: stri
   return JSON.parse(proofToJson(createProof(answer, epochs, { transaction, token })))
 }
 
+/** A payment with a token. It has a `record` once that token block has decided it. */
+export interface TokenUse {
+  readonly digest: Digest
+  /** The name of the payer, or else its key. */
+  readonly user: string
+  readonly record?: Digest
+}
+
 /**
- * `GET /uses/:serial`: the payments with this token that a block has decided, or that wait for one. A payment that was
- * declined at once is in neither. Throws `not_found`, `usage`.
+ * `GET /uses/:serial`: the payments with this token that a block has decided, once for each such block, and then those
+ * that wait for one. A payment that was declined at once is in neither. Throws `not_found`, `usage`.
  */
-export async function tokenUses(auditor: Auditor, serial: string): Promise<{ payments: { digest: Digest }[] }> {
+export async function tokenUses(auditor: Auditor, serial: string): Promise<{ payments: TokenUse[] }> {
   const named = parseSerial(serial)
   const banks = banksOf(auditor.home.members, named)
   const isNamed = ({ bank, publication }: { bank: string; publication: number }, index: number): boolean =>
     banks.includes(bank) && publication === named.publication && index === named.index
-  const digests = new Set<Digest>()
+  const nameOf = (key: string): string => auditor.trustTracker.people.nameOf(key) ?? key
+  const waiting: TokenUse[] = []
   for (const state of auditor.queues.states().values())
     for (const { digest, payment } of openPaymentsIn(state))
-      if (payment.payment.tokens.some(({ group, index }) => isNamed(group, index))) digests.add(digest)
+      if (payment.payment.tokens.some(({ group, index }) => isNamed(group, index)))
+        waiting.push({ digest, user: nameOf(toHex(payment.payment.holder)) })
   // A decided block leaves the queue before its answer can be read from the store.
   await auditor.context.written()
+  const decided: TokenUse[] = []
   for (const bank of banks)
     for (const { user, number } of await auditor.context.store.blocksWith(bank, named.publication)) {
       const stored = auditor.blockAnswer(user, number)
-      for (const { payload, tokens } of stored ? transactionsOf(stored) : [])
-        if (tokens.some(token => isNamed(token, token.index))) digests.add(payload)
+      if (!stored) continue
+      const { record } = decodeRecordVerdict(stored.answer.recordLeaf)
+      for (const { payload, tokens } of transactionsOf(stored))
+        if (tokens.some(token => isNamed(token, token.index)))
+          decided.push({ digest: payload, user: nameOf(user), record })
     }
-  return { payments: [...digests].map(digest => ({ digest })) }
+  return { payments: [...decided, ...waiting] }
 }

@@ -43,6 +43,8 @@ export function ExperimentsView() {
     return api('/experiments', { name, engine }).then(look, setProblem)
   }
   const isBusy = list?.runs.some(({ isRunning }) => isRunning) ?? true
+  // A refusal because another experiment runs is over when that one ends.
+  useEffect(() => setProblem(undefined), [isBusy])
   const button = (label: string, name: string, engine: string, obstacle: string | undefined) =>
     obstacle ? (
       <small title={obstacle}>{engine === 'real' ? 'not for real' : 'not simulated'}</small>

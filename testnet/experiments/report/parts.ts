@@ -248,7 +248,7 @@ const verdictKinds = [
   ['11', 'valid', 'var(--first)'],
   ['10', 'duplicate', 'var(--second)'],
   ['01', 'altered', 'var(--third)'],
-  ['00', 'never published, or too late', 'var(--muted)'],
+  ['00', 'unknown or expired', 'var(--muted)'],
 ] as const
 
 /** How tokens came out, how long verdicts and payments took, and what it cost the auditors. */
