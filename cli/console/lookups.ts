@@ -6,7 +6,7 @@
 // figures on its first page or the list of blocks. A token's page lacks the payments that were declined at once.
 import { join } from 'node:path'
 import type { FastifyInstance } from 'fastify'
-import type { TokenUse } from '../../node/auditor/reports/tokens.ts'
+import type { TokenPayment } from '../../node/auditor/reports/tokens.ts'
 import { identityOf, type PartyHome } from '../../node/party/party-home.ts'
 import { serviceNamed } from '../../node/party/services.ts'
 import { ownService } from '../../node/platform/http/client.ts'
@@ -77,13 +77,13 @@ async function recordOf(auditor: PartyHome, digest: string, serial: string): Pro
 /** What the console knows of a serial. A forged token has uses, but no validator knows its history. */
 export interface ShownToken {
   readonly history: TokenHistory | undefined
-  readonly uses: Gathered<TokenUse>
+  readonly uses: Gathered<TokenPayment>
 }
 
 /** Throws `not_found` unless the token was published or an auditor has seen it, and otherwise like `showToken`. */
 async function tokenOf(auditors: readonly PartyHome[], asked: Asked, serial: string): Promise<ShownToken> {
   const path = `/uses/${encodeURIComponent(serial)}`
-  const uses = auditors.length > 0 ? await askAll<TokenUse>(auditors, path, 'payments') : { rows: [], gaps: [] }
+  const uses = auditors.length > 0 ? await askAll<TokenPayment>(auditors, path, 'payments') : { rows: [], gaps: [] }
   const history = await showToken(asked, serial).catch(error => {
     if (!isUnknown(error) || uses.rows.length === 0) throw error
     return undefined

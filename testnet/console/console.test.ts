@@ -190,6 +190,8 @@ describe.skipIf(!chromium)(`the console in Chromium${chromiumNote}`, () => {
 
   test('a fault that is still on is saved with all its time, even from before the steps were cleared', async () => {
     await choose('v2')
+    for (const label of ['Pause', 'Resume']) await press(label)
+    await browser.until(`${shows('v2 paused')} && !${shows('still so')}`)
     const beforeKill = Date.now()
     await press('Kill')
     await browser.until(shows('still so'))

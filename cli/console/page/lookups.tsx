@@ -1,5 +1,5 @@
 // What can be looked up: blocks, records, tokens and payments. What validators certified is verified before it is shown.
-import type { TokenUse } from '../../../node/auditor/reports/tokens.ts'
+import type { TokenPayment } from '../../../node/auditor/reports/tokens.ts'
 import { toHex } from '../../../proto/bytes.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { counted } from '../../../proto/formatting.ts'
@@ -176,7 +176,7 @@ export function BlockView({ now, height }: { now: Now; height: number }) {
   )
 }
 
-const PaymentOf = ({ digest, user }: TokenUse) => (
+const PaymentOf = ({ digest, user }: TokenPayment) => (
   <>
     with payment{' '}
     <a href={`/payments/${digest}`}>
@@ -187,7 +187,7 @@ const PaymentOf = ({ digest, user }: TokenUse) => (
 )
 
 /** A use that a record has decided. `isConsuming` if a validator says that this one has consumed the token. */
-type Decided = TokenUse & { readonly record: string; readonly isConsuming?: boolean }
+type Decided = TokenPayment & { readonly record: string; readonly isConsuming?: boolean }
 
 /** Returns the certified verdicts on a serial in one payment. Throws `bad_proof` if the record does not bear out the use. */
 async function verdictsOn(now: Now, serial: string, { record: digest, digest: payment, isConsuming }: Decided) {
@@ -226,7 +226,7 @@ function DecidedUse({ now, serial, use }: { now: Now; serial: string; use: Decid
 }
 
 /** Returns the use that has consumed the token, and then all others that auditors know. */
-function usesIn({ history, uses: { rows } }: ShownToken): (TokenUse | Decided)[] {
+function usesIn({ history, uses: { rows } }: ShownToken): (TokenPayment | Decided)[] {
   if (!history?.consumed) return [...rows]
   const { payload: digest, record, user } = history.consumed
   // The auditor may not have heard yet that its block is decided.

@@ -39,7 +39,7 @@ export async function tokenProof(auditor: Auditor, serial: string, payload: stri
 }
 
 /** A payment with a token. It has a `record` once that token block has decided it. */
-export interface TokenUse {
+export interface TokenPayment {
   readonly digest: Digest
   /** The name of the payer, or else its key. */
   readonly user: string
@@ -50,20 +50,20 @@ export interface TokenUse {
  * `GET /uses/:serial`: the payments with this token that a block has decided, once for each such block, and then those
  * that wait for one. A payment that was declined at once is in neither. Throws `not_found`, `usage`.
  */
-export async function tokenUses(auditor: Auditor, serial: string): Promise<{ payments: TokenUse[] }> {
+export async function tokenUses(auditor: Auditor, serial: string): Promise<{ payments: TokenPayment[] }> {
   const named = parseSerial(serial)
   const banks = banksOf(auditor.home.members, named)
   const isNamed = ({ bank, publication }: { bank: string; publication: number }, index: number): boolean =>
     banks.includes(bank) && publication === named.publication && index === named.index
   const nameOf = (key: string): string => auditor.trustTracker.people.nameOf(key) ?? key
-  const waiting: TokenUse[] = []
+  const waiting: TokenPayment[] = []
   for (const state of auditor.queues.states().values())
     for (const { digest, payment } of openPaymentsIn(state))
       if (payment.payment.tokens.some(({ group, index }) => isNamed(group, index)))
         waiting.push({ digest, user: nameOf(toHex(payment.payment.holder)) })
   // A decided block leaves the queue before its answer can be read from the store.
   await auditor.context.written()
-  const decided: TokenUse[] = []
+  const decided: TokenPayment[] = []
   for (const bank of banks)
     for (const { user, number } of await auditor.context.store.blocksWith(bank, named.publication)) {
       const stored = auditor.blockAnswer(user, number)
