@@ -83,7 +83,7 @@ export const genesisKeys = {
     },
   ],
   governance: {
-    rules: 'version of the rules until the first charter; 1 without `governance`',
+    rules: 'protocol version until the first charter; 1 without `governance`',
     governors: [
       {
         name: 'who approves the first charter; if nobody, the authority and a quorum of validators do',

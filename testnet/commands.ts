@@ -93,7 +93,7 @@ function addUpAndDown(testnet: Command): void {
         Object.keys(trustModels),
       ),
     )
-    .option('--withholding <bp>', 'what auditors withhold, in basis points (default: 2000)', wholeNumber(0, 10_000))
+    .option('--withholding <bp>', "the auditors' fee, in basis points (default: 2000)", wholeNumber(0, 10_000))
     .option('--denominations', 'have the bank issue tokens of 1, 2, 4, … so that any price takes few tokens')
     .option('--currency <code>', 'currency of the bank, such as EUR, or EUR:4 with other decimals', parseCurrency)
     .option('--iban <iban>', "the bank's account at a real bank, so that strangers can join; implies EUR", parseIban)
@@ -301,10 +301,10 @@ function addValidatorCommands(testnet: Command): void {
       .description(description)
       .option('--timeout <seconds>', 'how long each step may take', timeIn('s', 1, 86_400), 120)
       .does((output, node: string, options: ChangeOptions) => run(change, output, node, options))
-  add('add-validator', 'addValidator', 'start a new node as a standby, and make it a validator once it has caught up')
-    .option('--standby', 'leave it a standby; the same command without this option promotes it')
+  add('add-validator', 'addValidator', 'start a new node as a non-voting node, and make it a validator once it has caught up')
+    .option('--standby', 'leave it a non-voting node; the same command without this option promotes it')
     .examples('mupib testnet add-validator v5', 'mupib testnet add-validator archive --standby')
-  add('remove-validator', 'removeValidator', 'retire a validator or a standby by a charter, and stop it').examples(
+  add('remove-validator', 'removeValidator', 'retire a validator or a non-voting node by a charter, and stop it').examples(
     'mupib testnet remove-validator v1',
   )
   add('rekey-validator', 'rekeyValidator', 'give a validator a new key by a charter, and destroy the old one').examples(

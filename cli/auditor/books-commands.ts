@@ -12,8 +12,8 @@ import { digestOf, withAuditor } from './lazy.ts'
 import type { Reconciled } from './reconcile.ts'
 
 const lossLegend = `covered losses: the full price of invalid tokens in delivered payments
-gross loss: the part of that which vendors were paid; the rest is margin that the auditor never got
-risk: covered losses less margin, in decided blocks; below 0 it is a gain
+gross loss: the part of that which vendors were paid; the rest is fees that the auditor never got
+risk: covered losses less fees, in decided blocks; below 0 it is a gain
 profit: the fees of all sales, less covered losses, what was lost under revoked keys, and what is open at removed banks`
 
 function profitText(period: Awaited<ReturnType<AuditorOperations['profit']>>, money: Money): string {
@@ -64,7 +64,7 @@ function booksText(books: Json, money: Money): string {
   const head = pairs([
     ['decided blocks', decided.blocks],
     ['paid to vendors', money(decided.paid)],
-    ['margin', money(decided.margin)],
+    ['fees', money(decided.margin)],
     ['received from banks', money(decided.received)],
     ['of it open at removed banks', books.stranded === '0' ? undefined : money(books.stranded)],
     ['covered losses', money(decided.covered)],
@@ -145,7 +145,7 @@ After a theft of the auditor's key, --reconcile may go on showing these:
 /** Adds `auditor books`. */
 export function addBooks(auditor: Command): void {
   withJournal(auditor.command('books'))
-    .description("what was paid, withheld, received and covered; for a period, the profit and each vendor's sales")
+    .description("what was paid, kept as fees, received and covered; for a period, the profit and each vendor's sales")
     .option(
       '--reconcile',
       'hold the books to the verdicts, to the banks, and to the vendors that are here; exit 1 if they differ',

@@ -24,7 +24,7 @@ export function addAuditorCommands(program: Command): void {
       '--without <banks...>',
       'recover without asking these banks; what they may have paid is not paid elsewhere until you rule on it',
     )
-    .option('--standby', 'follow the store in PostgreSQL, and take over when its owner is gone')
+    .option('--standby', 'follow the store in PostgreSQL, and take over when the primary is gone')
     .examples(
       'mupib auditor serve --dir .mupib',
       'mupib auditor serve --standby',
@@ -199,7 +199,7 @@ function statusText(status: Json): string {
   return pairs([
     ['auditor', status.name],
     ['terms', `W0 ${status.w0}, ${status.model}, rounding ${status.rounding}`],
-    ['withholding', `${Number(status.withholding) / 100} %`],
+    ['fee', `${Number(status.withholding) / 100} %`],
     ['validators', linksText(status.peers, ' connected')],
     ['store', status.isStoreChecked ? undefined : 'may be an old copy: the bank has not answered since the start'],
     ['ledger budget', budgetText(status.ledgerBudget)],

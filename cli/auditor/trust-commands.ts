@@ -151,7 +151,7 @@ function userRiskText(risk: Json, money: Money): string {
     { head: 'tokens', cell: row => String(row.tokens), right: true },
     { head: 'invalid', cell: row => String(row.invalid), right: true },
     { head: 'paid', cell: row => money(row.paid), right: true },
-    { head: 'margin', cell: row => money(row.margin), right: true },
+    { head: 'fees', cell: row => money(row.margin), right: true },
     { head: 'received', cell: row => money(row.received), right: true },
     { head: 'covered', cell: row => money(row.covered), right: true },
     { head: 'risk', cell: row => money(row.risk), right: true },

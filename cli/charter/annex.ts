@@ -31,7 +31,7 @@ export function annexOf({ present }: Epochs, { authority, cutOff, clientGb }: An
   if (present.rules < ruleVersions.annexes)
     throw new MupibError(
       'bad_charter',
-      `this needs rules ${ruleVersions.annexes} in force, and the network has rules ${present.rules}`,
+      `this needs protocol version ${ruleVersions.annexes} in force, and the network has version ${present.rules}`,
       {
         hint: `first hold a ceremony with only --rules ${ruleVersions.annexes}`,
       },

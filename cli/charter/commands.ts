@@ -17,12 +17,12 @@ function addDraft(charter: Command): void {
   askingValidators(charter.command('draft'))
     .description('write the next charter into a file, for governors and validators to sign')
     .requiredOption('--out <file>', 'the new file', newFile)
-    .option('--add <files...>', 'the member.json of a new governor, or of a new validator, which becomes a standby')
-    .option('--promote <names...>', 'standbys that become validators')
-    .option('--remove <names...>', 'validators, standbys or governors that leave')
-    .option('--rekey <files...>', 'the member.json with the new key of a validator, a standby or a governor')
+    .option('--add <files...>', 'the member.json of a new governor, or of a new validator, which becomes a non-voting node')
+    .option('--promote <names...>', 'non-voting nodes that become validators')
+    .option('--remove <names...>', 'validators, non-voting nodes or governors that leave')
+    .option('--rekey <files...>', 'the member.json with the new key of a validator, a non-voting node or a governor')
     .option('--threshold <k>', 'how many governors must sign later charters (default: as now)', wholeNumber(1))
-    .option('--rules <version>', 'the version of the rules (default: as now)', wholeNumber(1, 0xffff))
+    .option('--rules <version>', 'the protocol version (default: as now)', wholeNumber(1, 0xffff))
     .option('--authority <file>', "the new authority's certificate.pem; earlier certificates count for 730 more days")
     .option('--cut-off', 'with --authority: certificates of earlier authorities stop counting at once')
     .option(
@@ -44,7 +44,7 @@ function addDraft(charter: Command): void {
 export function addCharterCommands(program: Command): void {
   const charter = program
     .command('charter')
-    .description('change the validators, the governors, the authority or the rules of a running network')
+    .description('change the validators, the governors, the authority or the protocol version of a running network')
   charter.examples(
     'mupib charter draft --promote v5 --out charter.json',
     'mupib charter sign charter.json --key .mupib/governors/governor-1/key.json',
@@ -84,7 +84,7 @@ export function addReadyCommand(node: Command): void {
   node
     .command('ready')
     .argument('<file>', 'the charter, which gets the signature', followLinks)
-    .description('sign a charter as a validator, if it runs, has caught up and knows the rules')
+    .description('sign a charter as a validator, if it runs, has caught up and knows the protocol version')
     .requiredOption('--config <file>', "the validator's config.json")
     .examples('mupib node ready charter.json --config .mupib/validators/v1/config.json')
     .does(async (output, file: string, options: { config: string }) =>

@@ -12,6 +12,7 @@ import { type Asked, addressesOf } from '../node/status.ts'
 import { epochsAt } from '../verify/charters.ts'
 import { annexFault } from './annex.ts'
 import type { Draft } from './charter-file.ts'
+import { roleWords } from './show.ts'
 
 /** Asks the validators for their charters, and returns the longest chain that holds. Throws `unreachable`. */
 export async function fetchEpochs(genesis: Genesis, asked: Asked): Promise<Epochs> {
@@ -38,8 +39,8 @@ export function createDraft(epochs: Epochs, changes: CharterChanges, deadline: n
     })
   const tooMany = (['validators', 'standbys', 'governors'] as const).find(list => charter[list].length > limits[list])
   const fault =
-    (tooMany && `it has more than ${limits[tooMany]} ${tooMany}`) ??
-    (charter.rules < present.rules ? `rules never go back, and the network has rules ${present.rules}` : undefined) ??
+    (tooMany && `it has more than ${limits[tooMany]} ${roleWords[tooMany]}s`) ??
+    (charter.rules < present.rules ? `the protocol version never goes back, and the network has version ${present.rules}` : undefined) ??
     charterFormFault(charter) ??
     annexFault(charter, epochs)
   if (fault) throw new MupibError('bad_charter', `this would be no valid charter: ${fault}`)
@@ -78,7 +79,7 @@ export function changesOf(present: Epoch, edits: Edits): CharterChanges {
   const standbys: NamedKey[] = [...present.standbys]
   const governors: NamedKey[] = [...present.governors]
   for (const name of edits.remove ?? []) {
-    const { list, at } = find(name, 'validator, standby or governor', validators, standbys, governors)
+    const { list, at } = find(name, 'validator, non-voting node or governor', validators, standbys, governors)
     list.splice(at, 1)
   }
   for (const name of edits.promote ?? []) validators.push(...standbys.splice(find(name, 'standby', standbys).at, 1))

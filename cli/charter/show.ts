@@ -9,9 +9,9 @@ import { pairs, table } from '../terminal/output.ts'
 import { annexChanges } from './annex.ts'
 import { type Draft, namedKeysToJson } from './charter-file.ts'
 
-const lists = { validators: 'validator', standbys: 'standby', governors: 'governor' } as const
-type List = keyof typeof lists
-const listNames = Object.keys(lists) as List[]
+export const roleWords = { validators: 'validator', standbys: 'non-voting node', governors: 'governor' } as const
+type List = keyof typeof roleWords
+const listNames = Object.keys(roleWords) as List[]
 
 export interface ShownEpoch extends Readonly<Record<List, ReturnType<typeof namedKeysToJson>>> {
   readonly epoch: number
@@ -53,7 +53,7 @@ export const shownEpoch = ({
 })
 
 const rolesIn = (epoch: Epoch): Map<string, NamedKey & { readonly role: string }> =>
-  new Map(listNames.flatMap(list => epoch[list].map(entry => [entry.name, { ...entry, role: lists[list] }] as const)))
+  new Map(listNames.flatMap(list => epoch[list].map(entry => [entry.name, { ...entry, role: roleWords[list] }] as const)))
 
 function changesBetween(present: Epoch, next: Epoch): string[] {
   const [before, after] = [rolesIn(present), rolesIn(next)]
@@ -64,7 +64,7 @@ function changesBetween(present: Epoch, next: Epoch): string[] {
     if (old && !bytesEqual(old.publicKey, publicKey)) changes.push(`${name} gets a new key`)
   }
   for (const [name, { role }] of before) if (!after.has(name)) changes.push(`${name} is no ${role} any more`)
-  if (next.rules !== present.rules) changes.push(`rules ${next.rules} replace rules ${present.rules}`)
+  if (next.rules !== present.rules) changes.push(`protocol version ${next.rules} replaces version ${present.rules}`)
   if (next.threshold !== present.threshold) changes.push(`later charters need ${next.threshold} of the governors`)
   const [was, will] = [present, next].map(({ validators }) => faultsTolerated(validators.length))
   if (will !== was) changes.push(`the ledger tolerates ${will} faulty validator(s) instead of ${was}`)
@@ -101,9 +101,9 @@ export function epochText(shown: ShownEpoch, more: readonly (readonly [string, s
   const { epoch, digest, rules, threshold, governors } = shown
   const approval =
     governors.length > 0 ? `${threshold} of ${governors.length} governors` : 'the authority and a quorum of validators'
-  const rows = listNames.flatMap(list => shown[list].map(entry => ({ ...entry, role: lists[list] })))
+  const rows = listNames.flatMap(list => shown[list].map(entry => ({ ...entry, role: roleWords[list] })))
   return [
-    pairs([['epoch', epoch], ['digest', digest], ['rules', rules], ['next charter by', approval], ...more]),
+    pairs([['epoch', epoch], ['digest', digest], ['protocol version', rules], ['next charter by', approval], ...more]),
     table(rows, [
       { head: 'name', cell: row => row.name },
       { head: 'role', cell: row => row.role },

@@ -39,7 +39,7 @@ export function approve({ charter, epochs }: Draft, key: SigningKey): CharterSig
 export function checkReady(status: ValidatorStatus, { charter, epochs }: Draft, keys: readonly SigningKey[]): void {
   const { name, epoch, newestRules, publicKeys } = status
   if (!(Number(newestRules) >= charter.rules))
-    throw new MupibError('upgrade_needed', `the program that ${name} runs does not know rules ${charter.rules}`, {
+    throw new MupibError('upgrade_needed', `the program that ${name} runs does not know protocol version ${charter.rules}`, {
       hint: 'install a newer mupib, and restart the validator',
     })
   if (Number(epoch) >= charter.epoch)
@@ -65,7 +65,7 @@ export function checkReady(status: ValidatorStatus, { charter, epochs }: Draft, 
       'too_early',
       `the store of ${name} is marked as lost, so it could not vote under the charter`,
       {
-        hint: 'a standby has no votes to lose: stop it, run "mupib node rejoin --anyway", start it, and repeat this',
+        hint: 'a non-voting node has no votes to lose: stop it, run "mupib node rejoin --anyway", start it, and repeat this',
       },
     )
   if (!keys.every(({ publicKey }) => Array.isArray(publicKeys) && publicKeys.includes(toHex(publicKey))))
@@ -87,7 +87,7 @@ export async function signReady(draft: Draft, configFile: string): Promise<Chart
   const keys = held.filter(each => isAmong(validators, each))
   if (keys.length === 0)
     throw new MupibError('wrong_role', `charter ${charter.epoch} needs no signature by a key of this node`, {
-      hint: 'standbys and leaving validators do not sign; a new key belongs into the config as "nextKey"',
+      hint: 'non-voting nodes and leaving validators do not sign; a new key belongs into the config as "nextKey"',
     })
   const status = await askValidator({ dir: '.', config: configFile }, (http, limits) =>
     readStatus(http, { ...limits, limitMs: silentMs }),

@@ -43,7 +43,7 @@ export function statusText(rows: readonly Json[]): string {
     { head: 'name', cell: row => shown(row.name) },
     { head: 'state', cell: row => shown(row.state) },
     { head: 'epoch', cell: row => shown(row.epoch), right: true },
-    { head: 'rules', cell: row => shown(row.rules), right: true },
+    { head: 'protocol', cell: row => shown(row.rules), right: true },
     ...progressColumns,
     // A validator that banks and auditors cannot reach still links to the others, since it dials them itself.
     { head: 'clients', cell: row => shown(row.sessions), right: true },

@@ -96,7 +96,7 @@ export function networkStatus(dir: string): Promise<ValidatorStatus[]> {
 /** How long a validator may be silent before the next one is asked as well, in milliseconds. */
 export const patienceMs = 1_000
 
-export const archiveHint = 'ask an archive, which is a validator or standby that never prunes: name it with --http'
+export const archiveHint = 'ask an archive, which is a node that never prunes: name it with --http'
 
 /**
  * Asks one validator after another, until `ask` has read and checked an answer. Of n validators, f may lie and others may

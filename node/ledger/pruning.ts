@@ -42,7 +42,7 @@ export const prunedUntil = (horizon: Horizon | undefined): string | null => (hor
 /** Creates the error for whoever asks about something that a store has dropped. */
 export function prunedError(what: string, horizon: Horizon, fields: Record<string, unknown> = {}): MupibError {
   return new MupibError('pruned', `this validator has pruned ${what}`, {
-    hint: 'ask an archive, which is a validator or standby that never prunes',
+    hint: 'ask an archive, which is a node that never prunes',
     prunedUntil: prunedUntil(horizon),
     ...fields,
   })

@@ -86,7 +86,7 @@ function readUrl(config: FieldReader, key: string, { file }: Origin): string | u
 
 export const postgresSettings = {
   postgres: derived(readUrl, 'a local store', 'URL of the [PostgreSQL](../operating/postgres.md) that holds the store'),
-  leaseMs: byDefault(integer(1_000, 600_000), 4_000, 'how long a standby waits for a silent owner'),
+  leaseMs: byDefault(integer(1_000, 600_000), 4_000, 'how long a standby waits for a silent primary'),
 }
 
 /** Reads the setting from the environment and a config. Returns undefined if the store is local. Throws `bad_config`. */

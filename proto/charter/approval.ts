@@ -107,9 +107,9 @@ export function successionFault(charter: Charter, present: Epoch, time: number):
   if (charter.epoch !== present.number + 1)
     return `it is for epoch ${charter.epoch}, and the next one is ${present.number + 1}`
   if (charter.previous !== present.digest) return 'it follows another charter than the present one'
-  if (charter.rules < present.rules) return `it goes back from rules ${present.rules} to ${charter.rules}`
+  if (charter.rules < present.rules) return `it goes back from protocol version ${present.rules} to ${charter.rules}`
   if (charter.annex && present.rules < ruleVersions.annexes)
-    return `it changes the authority or the budget, which needs rules ${ruleVersions.annexes} in force already`
+    return `it changes the authority or the budget, which needs protocol version ${ruleVersions.annexes} in force already`
   return time > charter.deadline ? `its deadline passed at ${isoTime(charter.deadline)}` : undefined
 }
 

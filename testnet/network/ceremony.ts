@@ -125,7 +125,7 @@ export async function charterNetwork(
   const signed = await withReadiness(network, { ...draft, ...withSignatures(draft, approvals(network, draft)) })
   signal?.throwIfAborted()
   progress(
-    `charter ${draft.charter.epoch} is signed: validators ${wanted.validators.join(', ')}; standbys ${wanted.standbys.join(', ') || 'none'}`,
+    `charter ${draft.charter.epoch} is signed: validators ${wanted.validators.join(', ')}; non-voting nodes ${wanted.standbys.join(', ') || 'none'}`,
   )
   const height = await submitCharter(signed, openSubmitter({ dir: network.dir }), limitMs)
   progress(`epoch ${draft.charter.epoch} begins at height ${height + 1}`)

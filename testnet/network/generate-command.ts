@@ -79,7 +79,7 @@ function summary({ members, governors, ...made }: GeneratedNetwork): string {
     'the .service file in each folder says how to install it',
     ...[made.compose, made.kubernetes].flatMap(file => (file ? `the head of ${file} says how to start it` : [])),
     `keep ${made.authority} offline, except while it admits, renews, ends or revokes`,
-    `${made.threshold} of ${governors.map(({ name }) => name).join(', ')} can change the validators and the rules`,
+    `${made.threshold} of ${governors.map(({ name }) => name).join(', ')} can change the validators and the protocol version`,
     ...governors.map(({ name, folder }) =>
       folder ? `give ${folder} to its governor, to keep offline` : `give ${name} a copy of genesis.json`,
     ),

@@ -143,7 +143,7 @@ export function addValidator(
     const standing = isStandby ? present : await enter(network, admitted, options)
     const actor = actorNamed(network, name)
     if (processesOf(actor).length === 0) await restartActor(actor, undefined, options.signal)
-    options.progress(`${name} runs as a standby, and catches up`)
+    options.progress(`${name} runs as a non-voting node, and catches up`)
     if (options.standby) return standing
     return enter(network, { validators: [...validators, name], standbys, name, does: `adds ${name}` }, options)
   })
@@ -151,7 +151,7 @@ export function addValidator(
 
 function nodeNamed(network: NetworkFiles, name: string): Actor {
   const actor = actorNamed(network, name)
-  if (actor.kind !== 'validator') throw new MupibError('usage', `${name} is no validator or standby`)
+  if (actor.kind !== 'validator') throw new MupibError('usage', `${name} is no validator or non-voting node`)
   return actor
 }
 

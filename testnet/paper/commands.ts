@@ -99,7 +99,7 @@ function addRun(simulate: Command): void {
         .default(defaultSetting.sharing),
     )
     .option('--vendors <n>', 'how many vendors (default: one for each cost)', wholeNumber(1, 10_000))
-    .option('--withholding <bp>', 'withholding of payment, in basis points', wholeNumber(0, 10_000), withholdingBp)
+    .option('--withholding <bp>', "the auditor's fee ρ, in basis points", wholeNumber(0, 10_000), withholdingBp)
     .option('--early <bp>', 'check a queue at this share of W, in basis points', wholeNumber(1, 10_000), earlyBp)
     .option('--slots <n>', 'slots of time', wholeNumber(1, slotsMax), slotsDefault)
     .option('--seeds <n>', 'seeds 1 to n', wholeNumber(1, seedsMax), runSeeds)

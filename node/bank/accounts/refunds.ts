@@ -154,7 +154,7 @@ async function book(context: BankContext, digest: Digest, order: RefundOrder, ve
       context.home,
       draft.balanceOf(vendor),
       amount,
-      'a refund includes what the auditor withheld: deposit the rest',
+      "a refund includes the auditor's fee: deposit the rest",
     )
   context.shares.take(vendor, refundNoteBytes)
   const moved = { ...occasion, amount: String(amount), from: vendor, to: buyer }

@@ -176,7 +176,7 @@ export class Follower {
     const first = await this.look()
     for (let head = first; head?.owner && !this.isVacant; head = await this.look()) {
       if (head.beat !== first?.beat || (isCommand && !head.owner.isCommand))
-        throw new MupibError('not_owner', `the store of ${this.#home.name} is owned by ${head.owner.name}`, {
+        throw new MupibError('not_owner', `the primary of ${this.#home.name} is ${head.owner.name}`, {
           hint: isCommand
             ? 'run the command there; if that process is gone, start the service first'
             : 'with --standby, this process waits to take over',

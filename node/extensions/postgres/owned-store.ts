@@ -34,7 +34,7 @@ const purgedAtOnce = 1_000
 
 export const setBack = ({ connection }: Tables): MupibError =>
   new MupibError('store_behind', `PostgreSQL at ${connection.place} was set back: it lacks what was stored there`, {
-    hint: 'start the last owner with --recover; see "The database was set back" in docs/operating/postgres.md',
+    hint: 'start the last primary with --recover; see "The database was set back" in docs/operating/postgres.md',
   })
 
 /** Returns the last change of each key. */

@@ -70,7 +70,7 @@ export const mayPass = (code: string): boolean => passing.has(code)
 
 export const prunedError = (digest: Digest): MupibError =>
   new MupibError('pruned', `record ${digest} is decided, but the validators that answer have pruned it`, {
-    hint: 'start an archive, which is a validator or standby that never prunes, and put its address into the peers file',
+    hint: 'start an archive, which is a node that never prunes, and put its address into the peers file',
     digest,
   })
 

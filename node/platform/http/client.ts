@@ -281,7 +281,7 @@ function signedAttempt<T>(
       throw new MupibError('unreachable', `${peer.name} is still starting at ${peer.base}`, { hint: 'try again later' })
     if (standbyHeader in reply.headers)
       throw new MupibError('unreachable', `${peer.name} is only a standby at ${peer.base}`, {
-        hint: 'ask its owner, or wait for the takeover',
+        hint: 'ask its primary, or wait for the takeover',
       })
     if (!isSigned(reply.headers))
       throw new MupibError('unreachable', `${peer.name} did not sign its answer (${reply.status})`, {

@@ -103,7 +103,7 @@ export async function openLevelDatabase(location: string, options: OpenOptions):
     if (state !== 'store' && options.createIfMissing === false) {
       throw new MupibError('store_missing', `there is no store in ${location}`, {
         location,
-        hint: 'check "store" in the config; if the path is right, start its owner first, which creates the store',
+        hint: 'check "store" in the config; if the path is right, start its service first, which creates the store',
       })
     }
     if (state === 'missing') makeFolder(location)

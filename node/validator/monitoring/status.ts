@@ -71,7 +71,7 @@ function clockWarning(offsetMs: number | undefined, driftMs: number): string | u
 }
 
 const markedStandby =
-  'its store is marked as lost, so a charter cannot make it a validator; a standby has no votes to lose, so stop it and run: mupib node rejoin --config FILE --anyway'
+  'its store is marked as lost, so a charter cannot make it a validator; a non-voting node has no votes to lose, so stop it and run: mupib node rejoin --config FILE --anyway'
 
 /** Says what a suspended validator waits for. `silent` names the others that it does not hear, or that have not reported. */
 function suspensionReason({ rejoin, anyway, quorum, config }: Core, silent: readonly string[]): string {
@@ -161,7 +161,7 @@ export class Status {
       case 'newcomer':
         return {
           state: 'following',
-          reason: 'no charter that it has seen lists its key; it waits to be made a standby',
+          reason: 'no charter that it has seen lists its key; it waits to be made a non-voting node',
         }
       case 'leaving':
         return { state: standing, reason: `it serves its blocks until epoch ${epoch.number} has a final one` }

@@ -90,9 +90,9 @@ function horizonFor(database: Database, blockTime: number, keepMs: number): Hori
   if (rulesIn(state) < ruleVersions.pruning)
     throw new MupibError(
       'too_early',
-      `under rules ${rulesIn(state)}, validators still need the rows of expired tokens`,
+      `under protocol version ${rulesIn(state)}, validators still need the rows of expired tokens`,
       {
-        hint: `nothing was changed; a charter must first switch on rules ${ruleVersions.pruning} or later: see "mupib charter draft --help"`,
+        hint: `nothing was changed; a charter must first switch on version ${ruleVersions.pruning} or later: see "mupib charter draft --help"`,
       },
     )
   return horizonAt(state, blockTime, keepMs)

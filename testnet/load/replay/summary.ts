@@ -212,7 +212,7 @@ function booksText({ holds, decided, checks }: BooksSummary, currency: Currency 
   const failed = checks.filter(check => !check.holds).map(({ check }) => check)
   return pairs([
     ['paid to vendors', money(paid)],
-    ["auditor's margin", money(margin)],
+    ["auditor's fees", money(margin)],
     ['received from the bank', money(received)],
     ['losses covered', money(covered)],
     ['risk: loss, or gain below 0', `${money(risk)} (gross loss ${money(grossLoss)})`],

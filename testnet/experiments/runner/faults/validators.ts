@@ -43,7 +43,7 @@ export const changeValidators: Begin<'changeValidators'> = async (context, chang
   const parts = [
     ...(add.length > 0 ? [`adds ${named(add)}`] : []),
     ...(remove.length > 0 ? [`removes ${named(remove)}`] : []),
-    ...(rules === undefined ? [] : [`switches on rules ${rules}`]),
+    ...(rules === undefined ? [] : [`switches on protocol version ${rules}`]),
   ]
   return { nodes: [...add, ...remove], text: `a charter ${parts.join(', ')}`, end: nothingToEnd }
 }
