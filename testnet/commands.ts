@@ -301,12 +301,18 @@ function addValidatorCommands(testnet: Command): void {
       .description(description)
       .option('--timeout <seconds>', 'how long each step may take', timeIn('s', 1, 86_400), 120)
       .does((output, node: string, options: ChangeOptions) => run(change, output, node, options))
-  add('add-validator', 'addValidator', 'start a new node as a non-voting node, and make it a validator once it has caught up')
+  add(
+    'add-validator',
+    'addValidator',
+    'start a new node as a non-voting node, and make it a validator once it has caught up',
+  )
     .option('--standby', 'leave it a non-voting node; the same command without this option promotes it')
     .examples('mupib testnet add-validator v5', 'mupib testnet add-validator archive --standby')
-  add('remove-validator', 'removeValidator', 'retire a validator or a non-voting node by a charter, and stop it').examples(
-    'mupib testnet remove-validator v1',
-  )
+  add(
+    'remove-validator',
+    'removeValidator',
+    'retire a validator or a non-voting node by a charter, and stop it',
+  ).examples('mupib testnet remove-validator v1')
   add('rekey-validator', 'rekeyValidator', 'give a validator a new key by a charter, and destroy the old one').examples(
     'mupib testnet rekey-validator v2',
   )

@@ -26,7 +26,9 @@ const reasonText = ({ reason, clock, state }: ActorStatus): string => {
 
 function epochLines({ epoch, rules, standbys = [] }: NetworkStatus): string[] {
   if (epoch === undefined) return []
-  return [printableLine(`epoch ${epoch}, protocol version ${rules}, non-voting nodes: ${standbys.join(', ') || 'none'}`)]
+  return [
+    printableLine(`epoch ${epoch}, protocol version ${rules}, non-voting nodes: ${standbys.join(', ') || 'none'}`),
+  ]
 }
 
 function statusText(status: NetworkStatus): string {

@@ -17,7 +17,10 @@ function addDraft(charter: Command): void {
   askingValidators(charter.command('draft'))
     .description('write the next charter into a file, for governors and validators to sign')
     .requiredOption('--out <file>', 'the new file', newFile)
-    .option('--add <files...>', 'the member.json of a new governor, or of a new validator, which becomes a non-voting node')
+    .option(
+      '--add <files...>',
+      'the member.json of a new governor, or of a new validator, which becomes a non-voting node',
+    )
     .option('--promote <names...>', 'non-voting nodes that become validators')
     .option('--remove <names...>', 'validators, non-voting nodes or governors that leave')
     .option('--rekey <files...>', 'the member.json with the new key of a validator, a non-voting node or a governor')

@@ -40,7 +40,9 @@ export function createDraft(epochs: Epochs, changes: CharterChanges, deadline: n
   const tooMany = (['validators', 'standbys', 'governors'] as const).find(list => charter[list].length > limits[list])
   const fault =
     (tooMany && `it has more than ${limits[tooMany]} ${roleWords[tooMany]}s`) ??
-    (charter.rules < present.rules ? `the protocol version never goes back, and the network has version ${present.rules}` : undefined) ??
+    (charter.rules < present.rules
+      ? `the protocol version never goes back, and the network has version ${present.rules}`
+      : undefined) ??
     charterFormFault(charter) ??
     annexFault(charter, epochs)
   if (fault) throw new MupibError('bad_charter', `this would be no valid charter: ${fault}`)

@@ -53,7 +53,9 @@ export const shownEpoch = ({
 })
 
 const rolesIn = (epoch: Epoch): Map<string, NamedKey & { readonly role: string }> =>
-  new Map(listNames.flatMap(list => epoch[list].map(entry => [entry.name, { ...entry, role: roleWords[list] }] as const)))
+  new Map(
+    listNames.flatMap(list => epoch[list].map(entry => [entry.name, { ...entry, role: roleWords[list] }] as const)),
+  )
 
 function changesBetween(present: Epoch, next: Epoch): string[] {
   const [before, after] = [rolesIn(present), rolesIn(next)]

@@ -39,9 +39,13 @@ export function approve({ charter, epochs }: Draft, key: SigningKey): CharterSig
 export function checkReady(status: ValidatorStatus, { charter, epochs }: Draft, keys: readonly SigningKey[]): void {
   const { name, epoch, newestRules, publicKeys } = status
   if (!(Number(newestRules) >= charter.rules))
-    throw new MupibError('upgrade_needed', `the program that ${name} runs does not know protocol version ${charter.rules}`, {
-      hint: 'install a newer mupib, and restart the validator',
-    })
+    throw new MupibError(
+      'upgrade_needed',
+      `the program that ${name} runs does not know protocol version ${charter.rules}`,
+      {
+        hint: 'install a newer mupib, and restart the validator',
+      },
+    )
   if (Number(epoch) >= charter.epoch)
     throw new MupibError(
       'too_late',

@@ -33,7 +33,9 @@ const contentsText = (contents: Contents, ...more: (readonly [string, unknown])[
 export function addSnapshotCommands(node: Command): void {
   node
     .command('snapshot')
-    .description('copy the ledger from a stopped validator or non-voting node into a folder, from which any node can start')
+    .description(
+      'copy the ledger from a stopped validator or non-voting node into a folder, from which any node can start',
+    )
     .argument('<folder>', 'a new or empty folder')
     .requiredOption('--config <file>', "the validator's config.json")
     .option('--keep <time>', 'leave out what "node prune --keep" would drop; the store stays as it is', durationMs)

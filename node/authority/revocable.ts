@@ -44,7 +44,11 @@ export function checkUnchartered(home: AuthorityHome, named: string, epochs: Epo
     const role = charteredRoles.find(each => epoch[`${each}s`].some(({ name }) => name === named))
     if (!role) continue
     const namesake = issuedRoles.flatMap(each => issuedTo(home, each, named)).at(-1)
-    throw charteredError(named, `${number === epochs.present.number ? 'is' : 'was'} a ${role === 'standby' ? 'non-voting node' : role}`, namesake)
+    throw charteredError(
+      named,
+      `${number === epochs.present.number ? 'is' : 'was'} a ${role === 'standby' ? 'non-voting node' : role}`,
+      namesake,
+    )
   }
 }
 

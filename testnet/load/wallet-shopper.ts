@@ -9,6 +9,7 @@ import { openWalletHome, type WalletHome } from '../../node/wallet/home.ts'
 import { placesIn } from '../../node/wallet/inventory.ts'
 import type { Recovered } from '../../node/wallet/recovery/recovery.ts'
 import { worthOf } from '../../node/wallet/rules.ts'
+import { issuerOf } from '../../node/wallet/state.ts'
 import { editConfig } from '../network/folders.ts'
 import { pause } from '../shared/waiting.ts'
 import { sellAgain } from './network-client.ts'
@@ -91,12 +92,17 @@ export class WalletShopper extends Shopper {
     return this.#recoverWhile(() => this.#restarting !== undefined || (!!this.wallet.restoration && isUnsure()))
   }
 
-  /** After a restore, names the other bank if `user recover` reports money there, and recovers at that bank too. */
+  /** After a restore, names the other bank if orders or unchecked tokens are left there, and recovers at that bank too. */
   async checkRestoredEverywhere(): Promise<void> {
     await this.checkRestored()
     if (!this.wallet.restoration) return
     const left = await this.#read(wallet => wallet.leftAtFormerBanks())
-    const bank = left.find(at => 'tokens' in at)?.bank ?? this.wallet.state.formerBankWithMoney()
+    const { home, state } = this.wallet
+    const unchecked = state.tokens.runs.filter(run => run.state.kind === 'unchecked')
+    const [bank] = [
+      ...left.flatMap(at => ('tokens' in at ? at.bank : [])),
+      ...unchecked.map(run => issuerOf(home, [run])),
+    ]
     if (bank === undefined) return
     await this.restart(folder => editConfig(join(folder, 'config.json'), () => ({ bank })))
     await this.checkRestored()

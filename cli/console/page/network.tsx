@@ -201,7 +201,8 @@ export function Network({ now, Controls }: { now: Now; Controls: ControlsView | 
           {now.bandwidth && <p class="note">Each validator sends at most {now.bandwidth}/s.</p>}
           {now.epoch && (
             <p class="note">
-              Epoch {now.epoch.number}, rules {now.epoch.rules}, standbys: {now.epoch.standbys.join(', ') || 'none'}
+              Epoch {now.epoch.number}, protocol version {now.epoch.rules}, non-voting nodes:{' '}
+              {now.epoch.standbys.join(', ') || 'none'}
             </p>
           )}
           <ul class="reasons">

@@ -72,19 +72,19 @@ it('keeps a reported period as it was when the clock steps back into it, also af
   expect(await ask().profit({ start: end })).toMatchObject({ fees: '1' })
 })
 
-it.for(['sale', 'verdict'])('dates a %s rightly after a report under a clock that was ahead', async kind => {
+it('dates a verdict rightly after a report under a clock that was ahead', async () => {
   const [user, dayMs] = [await world.user(1), 86_400_000]
-  if (kind === 'verdict') await world.buy(auditor, user, user.tokens)
+  await world.buy(auditor, user, user.tokens)
   const [start, restart] = [await boundary(), () => auditor.close().then(() => world.auditorAt(auditor.home, database))]
   const clock = vi.spyOn(Date, 'now').mockReturnValue(start + 2 * dayMs)
   auditor.context.journal.calendar.reached(Date.now())
   const reported = ask().period({ end: start + dayMs })
   await reported.finally(() => clock.mockRestore())
   auditor = await restart()
-  await (kind === 'sale' ? world.buy(auditor, user, user.tokens) : auditor.flush())
+  await auditor.flush()
   auditor = await restart()
   expect(auditor.context.journal.calendar.dateOf(Date.now())).toBeLessThanOrEqual(Date.now())
-  expect(await ask().entries(await ask().period({ start, end: await boundary() }))).toMatchObject([{ kind }])
+  expect(await ask().entries(await ask().period({ start, end: await boundary() }))).toMatchObject([{ kind: 'verdict' }])
 })
 
 it('says of the periods between a backup and its recovery that entries may have moved', async () => {

@@ -74,8 +74,7 @@ export class Settlements {
   /** Settles a payment: from now on its vendor is due the money. */
   settle({ digest: payload, payment: taken }: Pick<OpenPayment<TakenPayment>, 'digest' | 'payment'>): Change {
     const { worth, payment } = taken
-    const { calendar } = this.#context.journal
-    calendar.reached(payment.time)
+    this.#context.journal.calendar.reached(payment.time)
     const { withholdingBp } = this.#context.home.own
     const vendor = toHex(taken.vendor)
     const { totals, transfer: amount } = settlePayment(this.totalsOf(vendor), worth, withholdingBp)
@@ -84,8 +83,7 @@ export class Settlements {
     const about = { payload, vendor, vendorName: payment.details.vendor, worth, withholdingBp, due, time: Date.now() }
     // An old copy may hold a payment that the lost store went on to settle, perhaps at another bank.
     const perhapsPaidAt = transfer && this.#context.guards.perhapsPaidAt(payment)
-    const change = this.#put({ ...about, transfer, perhapsPaidAt }, totals, transfer !== undefined)
-    return { ...change, operations: [...change.operations, ...calendar.rowsToReopen(payment.time)] }
+    return this.#put({ ...about, transfer, perhapsPaidAt }, totals, transfer !== undefined)
   }
 
   /** Returns whether a lost store had settled the payment and its vendor has not presented it again yet. */

@@ -6,7 +6,7 @@
 //
 // Limit: A party that starts while its clock is ahead dates its entries by that clock until it is corrected, and so does a
 // command with `--offline`. Those entries count in the period of their date. A report under such a clock also dates later
-// entries ahead, until another party confirms the corrected clock.
+// entries ahead, until the ledger decides one of the party's records under the corrected clock.
 //
 // Limit: Each report on a period, and each page of its statements, reads the list of all later backdated entries.
 //
@@ -122,8 +122,8 @@ export class Calendar {
   }
 
   /**
-   * Reopens what was reported beyond the present, if the time of a block or of another party's signature agrees with the
-   * clock. Neither is enough alone: a clock may step back, and a signature may be old. The caller writes the rows at once.
+   * Reopens what was reported beyond the present, if the time of a block agrees with the clock. Neither is enough
+   * alone: a clock may step back, and a block may be old. The caller writes the rows at once.
    */
   rowsToReopen(time: number): WriteOp[] {
     if (!this.isClosedAhead || Math.abs(time - Date.now()) > clockSkewMsMax) return []

@@ -21,7 +21,6 @@ import type { WalletHome } from '../home.ts'
 import { orderedAt } from '../order-names.ts'
 import type { WalletState } from '../state.ts'
 import { arrivedOf } from '../withdrawn.ts'
-import { listedMembers } from './restored.ts'
 
 interface ListedOrder {
   readonly order: string
@@ -123,7 +122,7 @@ export class MissingOrders {
     // With one bank there is no former one. Stop here, because finding the issuers reads a row for every withdrawal.
     if (members.all('bank').length === 1) return []
     const names = new Set((await this.#issuers()).flatMap(issuer => members.bankOf(issuer)?.name ?? []))
-    const asked = new Set([...names, ...(this.#state.restoration ? listedMembers(this.#home, 'bank') : [])])
+    const asked = new Set([...names, ...(this.#state.restoration ? this.#parties.reachable('bank') : [])])
     const former = [...asked].filter(bank => bank !== own.bank && !members.hasEnded('bank', bank))
     const leftAt = async (bank: string): Promise<LeftAtBank[]> => {
       try {

@@ -18,7 +18,7 @@ import { atMost } from '../../platform/runtime/timers.ts'
 import type { WalletContext } from '../context.ts'
 import type { WalletHome } from '../home.ts'
 import { oldestOf, placesIn } from '../inventory.ts'
-import { askedMax, newestPaymentAt, statesAt } from './restored.ts'
+import { askedMax, statesAt } from './restored.ts'
 
 /**
  * How long the check waits for the bank and for a former auditor, in milliseconds. A payment needs neither of them, so
@@ -80,9 +80,8 @@ async function lacksReturn(context: WalletContext): Promise<boolean> {
   return !!states && oldest.some((token, at) => states[at] !== 'unknown' && state.isUnchanged(token))
 }
 
-async function lacksPayment(context: WalletContext, auditor: string): Promise<boolean> {
-  const { state } = context
-  const payment = await newestPaymentAt(context, auditor)
+async function lacksPayment({ parties, state }: WalletContext, auditor: string): Promise<boolean> {
+  const payment = await parties.newestPaymentAt(auditor)
   if (!payment || payment.time <= (state.restoration?.restoredAt ?? 0)) return false
   for await (const entry of state.store.newest(Number.POSITIVE_INFINITY))
     if (entry.kind === 'payment' && entry.digest === payment.digest) return false

@@ -32,24 +32,18 @@
 // clock and restores again. If the clock is far behind, the wallet may not wait long enough for the payments of the
 // lost wallet to expire.
 
-import type { Digest } from '../../../proto/crypto/hash.ts'
-import { MupibError, transientCodes } from '../../../proto/errors.ts'
-import { FieldReader } from '../../../proto/field-reader.ts'
-import { readSignedParts } from '../../../proto/payment/payment.ts'
+import { MupibError } from '../../../proto/errors.ts'
 import { serialText } from '../../../proto/payment/serial.ts'
 import { isoTime } from '../../../proto/time.ts'
 import type { LooseToken } from '../../../proto/token.ts'
-import type { MemberRole } from '../../party/party-home.ts'
 import { auditorRequests } from '../../party/requests/auditor.ts'
 import { bankRequests } from '../../party/requests/bank.ts'
-import { servicesIn } from '../../party/services-file.ts'
-import { toMupibError } from '../../platform/runtime/errors.ts'
 import { partsOf } from '../../platform/runtime/parts.ts'
 import type { WalletContext } from '../context.ts'
-import type { WalletHome } from '../home.ts'
 import { type OwnToken, type TokenId, tokenName } from '../rules.ts'
 import { checkBankServes, issuerOf, isUnsigned } from '../state.ts'
 import type { Restoration } from '../store.ts'
+import { findAuditorsUsed } from './other-auditors.ts'
 
 /** The most tokens that one request asks about. */
 export const askedMax = 2_048
@@ -84,45 +78,6 @@ export async function statesAt(
     }
   }
   return states
-}
-
-/**
- * Asks an auditor for this wallet's newest payment there, and verifies the wallet's own signature on it. Otherwise an
- * auditor could make up a payment, or its time, and stop all users from paying.
- */
-export async function newestPaymentAt(
-  { home, parties }: WalletContext,
-  auditor: string,
-): Promise<{ digest: Digest; time: number } | undefined> {
-  const answer = await parties.auditor(auditor, auditorRequests.newestPayment())
-  const reply = new FieldReader(answer, "the auditor's newest payment", 'malformed')
-  return reply.has('payment') ? readSignedParts(reply.raw('payment'), auditor, home.key.publicKey) : undefined
-}
-
-/** Returns the banks or auditors that have not ended, and whose address the wallet knows. */
-export const listedMembers = ({ members, servicesFile }: WalletHome, role: MemberRole): string[] =>
-  members.all(role).flatMap(({ name, hasEnded }) => (!hasEnded && name in servicesIn(servicesFile) ? [name] : []))
-
-/**
- * Adds to the auditors that the wallet asks those through which it has paid, because the lost wallet may have moved there
- * after the backup. The other auditors learn of no token. Throws if one of them does not answer.
- */
-async function findAuditorsUsed(context: WalletContext): Promise<void> {
-  const { home, state } = context
-  const others = listedMembers(home, 'auditor').filter(name => !state.auditorsToAsk.includes(name))
-  const asking = others.map(name =>
-    newestPaymentAt(context, name).catch(cause => {
-      const { code, message } = toMupibError(cause)
-      const what = `${name} does not tell whether the lost wallet has paid through it: ${message}`
-      throw new MupibError(transientCodes.includes(code) ? code : 'refused', what, {
-        hint: `repeat mupib user recover later; if you have never used ${name}: mupib user return --unchecked`,
-        cause,
-      })
-    }),
-  )
-  const payments = await Promise.all(asking)
-  const used = others.filter((_, at) => payments[at])
-  if (used.length > 0) await state.store.write([state.alsoAsk(used)])
 }
 
 /** Asks the bank which of these tokens are used. */

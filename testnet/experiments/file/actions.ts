@@ -238,15 +238,18 @@ export const actions = {
     member: z.enum(['auditor-2', 'auditor-3', 'auditor-4']).describe('Who joins.'),
   }),
   // epochs, pruning and snapshots
-  changeValidators: action('A charter changes the validators or the protocol version. If it finds no quorum, it waits for one.', {
-    add: numberedValidators
-      .prefault([])
-      .describe(
-        'Number them after those of genesis. They run as non-voting nodes from the warm-up on, so faults may name them.',
-      ),
-    remove: numberedValidators.prefault([]).describe('They keep running, but no rule expects them to catch up.'),
-    rules: optional(rules, 'The protocol version that it switches on.'),
-  }),
+  changeValidators: action(
+    'A charter changes the validators or the protocol version. If it finds no quorum, it waits for one.',
+    {
+      add: numberedValidators
+        .prefault([])
+        .describe(
+          'Number them after those of genesis. They run as non-voting nodes from the warm-up on, so faults may name them.',
+        ),
+      remove: numberedValidators.prefault([]).describe('They keep running, but no rule expects them to catch up.'),
+      rules: optional(rules, 'The protocol version that it switches on.'),
+    },
+  ),
   replaceAuthority: action(
     'A charter names a new authority. It renews the members, and a round renews the customers.',
     {

@@ -80,7 +80,7 @@ const network = z.strictObject({
   validators: whole(1, limits.validators).default(4).describe('How many validators genesis names.'),
   banks: whole(1, 2).default(1).describe('Every party has an account at each bank, and uses one bank as its own.'),
   auditors: whole(1, 4).default(1).describe('How many auditors genesis names.'),
-  rules: optional(rules, "The protocol version in genesis. Version 1 has no governors.", 'the newest'),
+  rules: optional(rules, 'The protocol version in genesis. Version 1 has no governors.', 'the newest'),
   timeout: duration.prefault('1s').describe('The view timeout.'),
   delay: duration.prefault('0ms').describe('The delay of every link between validators, before any fault.'),
   jitter: duration

@@ -65,9 +65,7 @@ export function withExpiredCertificate(random: Random, manifest: Manifest): Mani
     { ...once, at: renewedAt, action: 'renew', member },
   ]
   const longer = { ...phases, faults: Math.max(phases.faults, renewedAt + 1) }
-  // A wallet rejects the replies of a bank whose certificate has expired, so an old copy could not learn of a return.
-  const others = faults.filter(({ action }) => member !== 'bank' || action !== 'oldWallet')
-  return { ...manifest, phases: longer, faults: [...others, ...renewals] }
+  return { ...manifest, phases: longer, faults: [...faults, ...renewals] }
 }
 
 /** Wallets are interrupted again and again. If there is a second auditor, the authority usually removes it. */
@@ -76,9 +74,7 @@ export function withRemovedAuditor(random: Random, manifest: Manifest): Manifest
   const restarts: Fault = { ...once, at: random.below(200), every: random.pick([130, 450]), action: 'restartWallets' }
   // `oldWallet` needs an open wallet to copy.
   if (faults.some(({ action }) => action === 'oldWallet')) return manifest
-  // After a removal, wallets return the tokens of their open payments. On slow links, that would outlast the run.
-  const stays =
-    hasSlowLinks(manifest) || network.auditors < 2 || changesCertificate(faults, 'auditor-2') || random.chance(0.3)
+  const stays = network.auditors < 2 || changesCertificate(faults, 'auditor-2') || random.chance(0.3)
   const removals: Fault[] = stays
     ? []
     : [{ ...once, at: random.below(phases.faults), action: 'remove', member: 'auditor-2' }]
@@ -113,9 +109,7 @@ export function withTwoBanks(random: Random, manifest: Manifest): Manifest {
   const { network, load } = manifest
   const faults = aimedAt(random.pick(['bank', 'bank-2']), manifest.faults)
   const party = random.pick(['users', 'users', 'auditor', load.channels ? 'till' : 'vendor-1'])
-  // A restored wallet looks for its later orders only at the bank that its backup names, so its user must not move.
-  const isRestored = party === 'users' && faults.some(({ action }) => action === 'restoreWallets')
-  if (!faults.some(({ action }) => action === 'oldWallet') && random.chance(0.7) && !isRestored)
+  if (!faults.some(({ action }) => action === 'oldWallet') && random.chance(0.7))
     faults.push({ ...drawTiming(random, manifest), action: 'changeBank', party })
   return { ...manifest, network: { ...network, banks: 2 }, faults }
 }

@@ -13,6 +13,9 @@ export async function renewAt(): Promise<void> {}
 /** The page keeps the URLs of the pages that it has bought, to link to them. */
 export async function dropStoredUrls(): Promise<void> {}
 
+/** The page names the auditor, so an old copy of a browser's store does not go back to an earlier one. */
+export async function findAuditorsUsed(): Promise<void> {}
+
 export function openLevelDatabase(): never {
   throw new MupibError('bug', 'a wallet in a browser is opened with its store')
 }
