@@ -228,7 +228,7 @@ describe('a batch', () => {
   it('makes its block invalid before rules 5', () => {
     const { world, pay } = start(ruleVersions.batches - 1)
     const batch = world.batch([pay(0)])
-    expect(world.attempt(batch)).toEqual(invalid('a batch before rules 5'))
+    expect(world.attempt(batch)).toEqual(invalid('a batch before protocol version 5'))
     takeRules5(world)
     expect(world.run(batch).verdicts['11']).toBe(1)
   })

@@ -44,7 +44,7 @@ it('CH2: a charter follows the present one, comes in time, and keeps or raises t
   for (const epoch of [1, 3]) expect(faultIfAllSign({ epoch })).toMatch('the next one is 2')
   expect(faultIfAllSign({ previous: founding.digest })).toMatch('follows another charter')
   expect(faultIfAllSign({ deadline: start - 1 })).toMatch('its deadline passed')
-  expect(faultIfAllSign({ rules: 1 })).toMatch('goes back from rules 2')
+  expect(faultIfAllSign({ rules: 1 })).toMatch('goes back from protocol version 2')
   expect(faultIfAllSign({ rules: 999 })).toBeUndefined()
 })
 

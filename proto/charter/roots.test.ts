@@ -32,11 +32,11 @@ beforeEach(async () => {
   enact({ rules: 4 })
 })
 
-it('CH2: an annex needs rules 4 in force already, also if its own charter names them', async () => {
+it('CH2: an annex needs protocol version 4 in force already, also if its own charter names them', async () => {
   epochs = new Epochs(epochs.genesis)
   enact({ rules: 3 })
   for (const annex of [await authorityNamed('second', 0), { clientBytesPerDay: 5 }])
-    expect(() => enact({ rules: 4, annex })).toThrow('needs rules 4 in force already')
+    expect(() => enact({ rules: 4, annex })).toThrow('needs protocol version 4 in force already')
 })
 
 it('CH5: no signature survives an annex that is stripped, added or changed', async () => {

@@ -418,14 +418,14 @@ describe.skipIf(!chromium)(`the console in Chromium${chromiumNote}`, () => {
 
   test('shows the epoch and its standbys, and verifies an earlier token after a change of validators', async () => {
     await browser.goto(server.url)
-    await browser.until(`document.body.innerText.includes('Epoch 0, rules 5, standbys: none')`)
+    await browser.until(`document.body.innerText.includes('Epoch 0, protocol version 5, non-voting nodes: none')`)
     await browser.read(`document.querySelector('.validator[aria-label^="v4,"]').dispatchEvent(new Event('click'))`)
     await browser.until(shows('With v4'))
     for (const line of ['add-validator v5 --standby', 'remove-validator v4'])
       expect(await runProgram(['testnet', ...line.split(' '), '--dir', network.files.dir])).toMatchObject({
         exitCode: 0,
       })
-    await browser.until(`document.body.innerText.includes('Epoch 2, rules 5, standbys: v5')`)
+    await browser.until(`document.body.innerText.includes('Epoch 2, protocol version 5, non-voting nodes: v5')`)
     await browser.until(shows('Choose validators in the ring'))
     const saved = async () => parseManifest(await pressSave(), 'by-hand.yaml')
     const { network: first, faults } = await saved()

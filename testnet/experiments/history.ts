@@ -454,7 +454,7 @@ export type HistoryEvent = { readonly at: number } & Seen
  */
 export interface Run {
   readonly engine: 'simulated' | 'real'
-  /** All that are validators or standbys at some time. */
+  /** All that are validators or non-voting nodes at some time. */
   readonly validators: readonly string[]
   /** The validators that misbehave. What they report may be false. */
   readonly adversaries: readonly string[]

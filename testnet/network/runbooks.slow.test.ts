@@ -81,7 +81,7 @@ it('drafts no charter that the ledger would refuse', async () => {
     ['--promote v9', 'not_found', 'v9 is no standby'],
     ['--remove v1', 'bad_charter', 'no validator'],
     ['--remove governor-1 governor-2', 'bad_charter', 'threshold'],
-    ['--rules 2', 'bad_charter', 'never go back'],
+    ['--rules 2', 'bad_charter', 'never goes back'],
     ['--add @shop/member.json', 'wrong_role', 'the bank shop'],
   ] as const)
     expect(await draft('no.json', options)).toEqual(refused(code, words))
@@ -110,7 +110,7 @@ it('says what is wrong with a charter, and leaves the ledger in its epoch', asyn
 it('replaces a validator', async () => {
   const { address } = await mupib(`key create v2 --role validator --host 127.0.0.1:${ports[1]} --out @net/v2`)
   tellAddress('v2', address)
-  expect(await draft('standby.json', '--add @net/v2/member.json')).toMatchObject({ changes: ['v2 becomes a standby'] })
+  expect(await draft('standby.json', '--add @net/v2/member.json')).toMatchObject({ changes: ['v2 becomes a non-voting node'] })
   fs.copyFileSync(at('standby.json'), at('copy.json'))
   await approve('standby.json')
   await ready('copy.json', 'v1')

@@ -51,7 +51,7 @@ describe('a bank with denominations', () => {
 
 it.each([
   ['without the setting', { rules: 3 }, {}, '"denominations": true'],
-  ["before the ledger's rules allow them", { rules: 2 }, { denominations: true }, 'a charter with rules 3'],
+  ["before the ledger's rules allow them", { rules: 2 }, { denominations: true }, 'a charter with protocol version 3'],
 ])('a bank issues only its base value %s', async (_, founding, config, hint) => {
   const served = await ServedBank.start(undefined, founding, config)
   onTestFinished(async () => void (await served.close()))
