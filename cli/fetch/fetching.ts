@@ -82,7 +82,9 @@ export async function runFetch(output: Output, command: Command, flags: FetchFla
     let printing: { readonly printed: Promise<void> } | undefined
     await inWallet(output, flags, async (wallet, limits) => {
       const fetched = await new PayingClient(wallet).fetch(limits, url, { ...init, attempt })
-      if (earlier && fetched.call && fetched.response.status === 410) throw goneError()
+      const { status, headers } = fetched.response
+      // A 410 without a report is a gateway's, and the seller may still have the response.
+      if (earlier && fetched.call && status === 410 && headers.has(headerNames.response)) throw goneError()
       answered = fetched
       printing = await beginPrinting(output, wallet, fetched, file, flags.include === true)
     })

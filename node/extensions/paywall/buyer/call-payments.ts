@@ -46,6 +46,8 @@ export interface CallLimits {
 export interface PaidRequest {
   /** It is stored as `KeyedCall.url`. */
   readonly url: string
+  /** See `KeyedCall.sealedTarget`. */
+  readonly sealedTarget?: string
   /** Digest of its method, URL and body. */
   readonly request: Digest
   /** Digest of its idempotency key. */

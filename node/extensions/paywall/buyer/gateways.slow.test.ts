@@ -1,9 +1,13 @@
+import { readFileSync } from 'node:fs'
 import { request as forward, type RequestListener } from 'node:http'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
+import { run } from '../../../../cli/testing/in-process.ts'
+import { MupibError } from '../../../../proto/errors.ts'
 import { encodeHeader, headerNames } from '../../../../proto/x402/headers.ts'
 import { Counterparties } from '../../../wallet/counterparties.ts'
 import { hasNginx, startNginx } from '../seller/testing/nginx.ts'
 import { publicWallet } from './open-wallet.ts'
+import { keyDigest } from './repeatable-request.ts'
 import { Market, skipTime } from './testing/market.ts'
 
 const priceInPath = { '/*': request => request.url.slice(1) }
@@ -69,8 +73,14 @@ describe('a failure after an attempt whose outcome is unknown (U11)', () => {
       if (step) step(request, response)
       else pass(request, answer => answer.pipe(response.writeHead(answer.statusCode, answer.headers)))
     })
-    const paywall = (errorReason: string) => (_, response) => {
-      const report = encodeHeader({ success: false, transaction: '', network: 'mupib:0', errorReason })
+    const paywall = (errorReason: string, reason?: string) => (_, response) => {
+      const report = encodeHeader({
+        success: false,
+        transaction: '',
+        network: 'mupib:0',
+        errorReason,
+        extra: { reason },
+      })
       response.writeHead(402, { [headerNames.required]: required, [headerNames.response]: report }).end()
     }
     const charged = step => (request, response) => pass(request, answer => answer.resume() && step(request, response))
@@ -78,22 +88,56 @@ describe('a failure after an attempt whose outcome is unknown (U11)', () => {
   }
   const status = (code: number) => (_, response) => response.writeHead(code).end()
 
-  it('is response_gone if the auditor has approved the payment', async () => {
+  it('is unreachable if the auditor has approved the payment, and the same key fetches the response', async () => {
     const { market, url, steps, paywall, charged, pay } = await start()
     const lost = charged(status(502))
     const histories = [
       ...['payment_refused', 'payment_declined', 'not_charged'].map(reason => [lost, paywall(reason)]),
       [lost, status(403)],
+      [lost, status(302)],
       [lost, status(431), status(431)],
       // The gateway has tried a second till by itself.
       [charged(paywall('payment_refused'))],
+      [charged(paywall('payment_refused', 'auditor_down'))],
     ]
     for (const [at, history] of histories.entries()) {
       steps.push(...history)
-      await expect(pay(url, { idempotencyKey: `${at}` }), `${at}`).rejects.toMatchObject({ code: 'response_gone' })
+      const init = { idempotencyKey: `${at}` }
+      const error = { code: 'unreachable', message: expect.stringContaining('is paid'), fields: init }
+      await expect(pay(url, init), `${at}`).rejects.toMatchObject(error)
+      expect(await (await pay(url, init)).text()).toBe(`answer ${at + 1}`)
     }
-    expect(await (await pay(url, { idempotencyKey: '0' })).text()).toBe('answer 1')
     expect(market.charged).toHaveLength(histories.length)
+  })
+
+  it('leaves the paid response to the next repeat without a key, also of mupib fetch', async () => {
+    const { market, url, steps, charged, pay, core } = await start()
+    const history = [charged(status(502)), status(502), status(502), status(408)]
+    steps.push(...history)
+    for (const _ of [1, 2]) await expect(pay(url)).rejects.toMatchObject({ code: 'unreachable' })
+    expect(await (await pay(url)).text()).toBe('answer 1')
+
+    await core.close()
+    const file = `${market.folder}/output`
+    const fetch = () => run('fetch', url, '--dir', market.folder, '--max-price', '2', '--quiet', '-o', file)
+    steps.push(...history)
+    for (const _ of [1, 2]) expect((await fetch()).errors).toContain('unreachable')
+    await fetch()
+    expect([readFileSync(file, 'utf8'), market.charged]).toEqual(['answer 2', [2, 2]])
+  })
+
+  it('is refused at the first attempt only if the auditor says that it has not seen the payment', async () => {
+    const { market, url, steps, paywall, charged, pay } = await start()
+    for (const reason of ['wrong_price', 'auditor_down']) {
+      steps.push(paywall('payment_refused', reason))
+      await expect(pay(url)).rejects.toMatchObject({ code: 'refused', fields: { reason } })
+    }
+    const toAuditor = vi.spyOn(Counterparties.prototype, 'auditor')
+    onTestFinished(() => toAuditor.mockRestore())
+    toAuditor.mockRejectedValue(new MupibError('unreachable', 'down'))
+    steps.push(charged(paywall('payment_refused')))
+    await expect(pay(url)).rejects.toMatchObject({ code: 'payment_pending' })
+    expect([await (await pay(url)).text(), market.charged]).toEqual(['answer 1', [2]])
   })
 
   it('is payment_pending while a till can still present the payment, and no repeat signs another', async () => {
@@ -110,6 +154,29 @@ describe('a failure after an attempt whose outcome is unknown (U11)', () => {
     await expect(pay(url, { idempotencyKey: fields.idempotencyKey })).rejects.toMatchObject({ code: 'refused' })
     expect(market.charged).toEqual([])
   })
+})
+
+it('a repeat goes to the signed link that was paid, which the store does not reveal', async () => {
+  const market = await Market.start({ '/new': 2 })
+  let links = 0
+  market.handler = ({ url }, response) =>
+    url.startsWith('/old')
+      ? response.writeHead(302, { location: `/new?signature=${++links}` }).end()
+      : response.end(`answer for ${url}`)
+  const url = `${market.url}/old?key=secret`
+  const first = await open(market)
+  await (await first.pay(url, { idempotencyKey: 'k' })).text()
+  market.loseResponse = () => {}
+  await expect(first.pay(url)).rejects.toMatchObject({ code: 'unreachable' })
+  market.loseResponse = undefined
+  const { storedCalls } = first.core
+  const rows = [storedCalls.keyedCall(keyDigest('k')), await storedCalls.unansweredCalls()]
+  expect(JSON.stringify(rows)).not.toMatch(/signature=|key=secret/)
+  await first.core.close()
+
+  const { pay } = await open(market)
+  expect(await (await pay(url, { idempotencyKey: 'k' })).text()).toBe('answer for /new?signature=1')
+  expect([await (await pay(url)).text(), market.charged]).toEqual(['answer for /new?signature=2', [2, 2]])
 })
 
 describe.skipIf(!hasNginx)('behind nginx with its default limits', () => {

@@ -1,4 +1,7 @@
 // Releases up to 0.6.0 have stored the whole URL of a call, whose query may hold a secret. This file cuts it to its origin.
+//
+// Limit: The store lacks the request's own URL, with which a redirect's target would be encrypted. So the repeat of such
+// an old call gets its response only if the redirect still leads to the same URL.
 import type { Digest } from '../../../../proto/crypto/hash.ts'
 import type { Database } from '../../../platform/storage/database.ts'
 import { callTables, type KeyedCall, keyedCallsRange } from './stored-calls.ts'

@@ -4,7 +4,7 @@ import { MupibError } from '../../../../proto/errors.ts'
 import { isoTime } from '../../../../proto/time.ts'
 import { headerNames, type PaymentResponse, readPaymentResponse } from '../../../../proto/x402/headers.ts'
 import type { PaymentEntry } from '../../../wallet/entries.ts'
-import { copyHint, isPaid } from '../../../wallet/rules.ts'
+import { copyHint } from '../../../wallet/rules.ts'
 
 /** The answer to a request with a payment. */
 export interface PaidAnswer {
@@ -38,17 +38,17 @@ export const asksAgain = ({ status, headers }: Response): boolean => status === 
 export const isUsedUp = ({ response, report }: PaidAnswer): boolean =>
   report?.errorReason === 'not_charged' && response.status === 402
 
-/** Returns whether a caller would take this answer for a failure that is free of charge. */
+/** Returns whether a caller would take this answer for a failure that is free of charge. A gateway's redirect counts as one. */
 export const looksUncharged = ({ response, report }: PaidAnswer): boolean =>
-  response.status >= 400 && !report?.success && !report?.extra?.responseGone
+  report ? response.status >= 400 && !report.success && !report.extra?.responseGone : response.status >= 300
 
 /** Returns the error for an answer that the paywall has given in place of the handler's response. */
 export function failureOf(answer: PaidAnswer): MupibError | undefined {
   const { response, entry, report } = answer
   if (report?.extra?.responseGone) return responseGoneError({ ...entry, digest: report.extra.paidBy ?? entry.digest })
-  if (report?.success) return undefined
+  if (!looksUncharged(answer)) return undefined
   if (report?.errorReason === 'payment_declined' || asksAgain(response) || isUsedUp(answer))
-    return isPaid(entry.state) ? responseGoneError(entry) : unchargedError(answer)
+    return unchargedError(answer)
   return undefined
 }
 
@@ -73,7 +73,7 @@ export const tokensHint = ({ payment }: PaymentEntry): string =>
 export const pendingError = ({ digest }: PaymentEntry, preface = ''): MupibError =>
   new MupibError('payment_pending', `${preface}the auditor has not decided the payment yet`, { payment: digest })
 
-export const responseGoneError = ({ digest, vendor }: PaymentEntry): MupibError =>
+const responseGoneError = ({ digest, vendor }: PaymentEntry): MupibError =>
   new MupibError('response_gone', `the call is paid, and ${vendor.name} no longer has its response`, {
     hint: 'ask the vendor for a refund, or pay again with another idempotency key',
     payment: digest,

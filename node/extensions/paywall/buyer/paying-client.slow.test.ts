@@ -57,8 +57,8 @@ describe('a paying fetch', () => {
     const first = await open(market)
     expect(await bodyOf(first.pay(url, { idempotencyKey: 'k' }))).toBe('run 1')
     const { storedCalls, state } = first.inner
-    const call = storedCalls.keyedCall(keyDigest('k'))
-    expect(JSON.stringify([call, atob(call.header)])).not.toContain('key=')
+    const { sealedTarget, ...call } = storedCalls.keyedCall(keyDigest('k'))
+    expect(JSON.stringify([call, atob(call.header), atob(sealedTarget)])).not.toContain('key=')
 
     const old = { ...call, url: `${market.url}/new?key=secret` }
     const unanswered = { call: old, fingerprint: call.request, endsAt: 0 }
@@ -190,7 +190,7 @@ describe('pay once (U11)', () => {
       if (header) await bodyOf(fetch(market.url, { headers: { [headerNames.signature]: header } }))
       response.writeHead(402, { [headerNames.required]: terms, [headerNames.response]: report }).end()
     })
-    for (const _ of [1, 2]) expect(await codeOf(pay(forgetful, { idempotencyKey: 'k' }))).toBe('response_gone')
+    for (const _ of [1, 2]) expect(await codeOf(pay(forgetful, { idempotencyKey: 'k' }))).toBe('unreachable')
     expect(market.charged).toEqual([2])
   })
 

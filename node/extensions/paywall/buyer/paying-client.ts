@@ -17,6 +17,7 @@ import { AbandonedCalls } from './abandoned-calls.ts'
 import type { CallLimits } from './call-payments.ts'
 import { discard, failureOf, isUsedUp, type PaidAnswer, reportOn } from './paid-answer.ts'
 import { sendPayment } from './payment-sender.ts'
+import { sealTarget, unsealTarget } from './redirect-target.ts'
 import { RepeatableRequest, type RequestOptions } from './repeatable-request.ts'
 import type { KeyedCall } from './stored-calls.ts'
 
@@ -113,7 +114,9 @@ export class PayingClient {
     const url = request.urlToPay(response, limits.allowsPlainHttp)
     request.signal?.throwIfAborted()
     request.attempt?.store()
-    const paid = { url: request.origin, request: request.digest }
+    const target = url === request.url ? undefined : url
+    const sealedTarget = target && sealTarget(target, request.url)
+    const paid = { url: request.origin, request: request.digest, ...(sealedTarget && { sealedTarget }) }
     const { key, fingerprint } = request
     const extensions = withIdentifier(demand.extensions, request.identifier)
     const { entry, header } = await this.#wallet.calls.sign({ ...demand, ...(extensions && { extensions }) }, limits, {
@@ -125,7 +128,7 @@ export class PayingClient {
     // The receipt's write also marks the call as answered, which saves a write of its own.
     const drops = key === undefined ? [this.#wallet.storedCalls.deleteUnansweredCall(call.entry)] : undefined
     const sent = await this.#abandoned.watch(request, call, () =>
-      sendPayment(this.#wallet, request, call, { url, withReceipt: drops }),
+      sendPayment(this.#wallet, request, call, { target, withReceipt: drops }),
     )
     if (drops && !sent.entry.receipt) await this.#abandoned.forget(call)
     return resultOf(sent)
@@ -133,7 +136,7 @@ export class PayingClient {
 
   /**
    * Gives a request without a key the payment of an equal one that its caller has abandoned. Returns undefined if there
-   * is none, or if that payment brings no response.
+   * is none, if that payment is not charged, or if the seller says that its response is gone.
    */
   async #takeOver(request: RepeatableRequest): Promise<Fetched | undefined> {
     const call = await this.#abandoned.take(request)
@@ -159,7 +162,8 @@ export class PayingClient {
         hint: 'repeat a call with its own headers, and give each user keys of their own',
       })
     if (request.key && !call.fingerprint) await this.#bind(request.key, request.fingerprint)
-    const answer = await sendPayment(this.#wallet, request, call, { isRepeat: true })
+    const target = call.sealedTarget && unsealTarget(call.sealedTarget, request.url)
+    const answer = await sendPayment(this.#wallet, request, call, { isRepeat: true, target })
     if (isUsedUp(answer) || answer.entry.state === 'declined') return void (await discard(answer.response))
     // The caller has come back with the key from an error, so a later request without a key is a new call.
     if (request.key !== undefined) await this.#abandoned.forget(call)

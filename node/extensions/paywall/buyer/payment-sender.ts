@@ -16,7 +16,6 @@ import {
   type PaidAnswer,
   pendingError,
   reportOn,
-  responseGoneError,
   tokensHint,
 } from './paid-answer.ts'
 import { keyDigest, type RepeatableRequest } from './repeatable-request.ts'
@@ -35,13 +34,13 @@ const mayRefuseHeader = (status: number, { header }: KeyedCall): boolean =>
 interface Sending {
   /** An earlier call has sent this payment, and may have been charged. */
   readonly isRepeat?: boolean
-  /** Where a new payment goes, if a redirect has led away from the request's URL. */
-  readonly url?: string
+  /** Where the payment goes, if a redirect has led away from the request's URL. */
+  readonly target?: string | undefined
   /** Rows to write together with the receipt. */
   readonly withReceipt?: readonly WriteOp[] | undefined
 }
 
-/** Throws `unreachable`, `payment_pending`, `response_gone`, `header_too_large`, or the signal's reason. */
+/** Throws `unreachable`, `payment_pending`, `header_too_large`, or the signal's reason. */
 export async function sendPayment(
   wallet: FullWallet,
   request: RepeatableRequest,
@@ -95,11 +94,13 @@ async function sendOnce(
   wallet: FullWallet,
   request: RepeatableRequest,
   call: KeyedCall,
-  { isRepeat, url = request.url, withReceipt }: Sending,
+  { isRepeat, target, withReceipt }: Sending,
 ): Promise<PaidAnswer> {
   const { state, calls } = wallet
   wallet.checkOpen()
-  const response = await (isRepeat ? request.sendPaidAgain(call.header) : request.sendPaid(url, call.header))
+  const response = await (isRepeat && !target
+    ? request.sendPaidAgain(call.header)
+    : request.sendPaid(target ?? request.url, call.header))
   wallet.checkOpen()
   await state.written()
   const stored = state.entry(call.entry) as PaymentEntry
@@ -113,7 +114,12 @@ async function sendOnce(
 
 /**
  * Returns the answer, unless it is a failure that the auditor does not confirm as free. A gateway, another till or one
- * whose store was set back knows nothing of an earlier attempt. Throws `response_gone`, `payment_pending`.
+ * whose store was set back knows nothing of an earlier attempt. Throws `unreachable` if the call is paid, because a
+ * later repeat may still get its response, and else `payment_pending`.
+ *
+ * Limit: If a gateway tries a second till by itself, that till may refuse or fail while the first has the payment too.
+ * The wallet then reports a free failure, although the first may charge. Only the payment's deadline would tell, and
+ * every changed price would have to wait for it.
  */
 async function confirmFailure(
   wallet: FullWallet,
@@ -124,18 +130,20 @@ async function confirmFailure(
 ): Promise<PaidAnswer> {
   const { response, report } = answer
   // Even the wallet's first attempt may be a repeat, because a gateway can try another till by itself.
-  const isRefusal = asksAgain(response) && report?.extra?.reason !== 'auditor_down'
-  if (!looksUncharged(answer) || !(isInDoubt || isRefusal)) return answer
+  const mayBePaid = isInDoubt || asksAgain(response) || isPaid(answer.entry.state)
+  if (!looksUncharged(answer) || !mayBePaid) return answer
   const { entry, problem } = await wallet.calls.inquire(answer.entry)
+  const isUnseen = problem?.code === 'too_early' && !entry.authorization
   // A till can present a payment until its deadline, unless the one that has taken it promises not to.
-  const isWaived = report?.errorReason === 'not_charged' && problem?.code === 'too_early'
-  const isUnseen = entry.state === 'open' && !entry.authorization
+  const isWaived = report?.errorReason === 'not_charged'
   if (entry.state === 'declined' || (isUnseen && (isWaived || !isInDoubt))) return { ...answer, entry }
   await discard(response)
-  if (isPaid(entry.state)) throw responseGoneError(entry)
   const why = report?.extra?.reason ? ` (${report.extra.reason.slice(0, 64)})` : ''
-  const preface = `${request.origin} answers ${response.status}${why} to a repeat, and `
-  throw await undecided(wallet, request, call, pendingError(entry, preface))
+  const preface = `${request.origin} answers ${response.status}${why}, and `
+  const error = isPaid(entry.state)
+    ? new MupibError('unreachable', `${preface}the call is paid`, { payment: entry.digest })
+    : pendingError(entry, preface)
+  throw await undecided(wallet, request, call, error)
 }
 
 /**

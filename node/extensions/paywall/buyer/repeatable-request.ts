@@ -155,7 +155,10 @@ export class RepeatableRequest {
     return this.#fetch(url, { ...this.#init, headers, redirect: 'manual' })
   }
 
-  /** Sends the payment of an earlier call. The wallet stores no URL, so it follows that call's free redirects once more. */
+  /**
+   * Sends the payment of an earlier call that has no stored target. A call of 0.6.0 or earlier has lost its target
+   * (old-urls.ts), so the wallet follows its free redirects once more.
+   */
   async sendPaidAgain(header: string): Promise<Response> {
     const response = await this.sendPaid(this.url, header)
     const { status, headers } = response

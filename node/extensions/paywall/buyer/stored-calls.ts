@@ -1,7 +1,8 @@
 // What a wallet stores about its HTTP calls, so that a repeated request gets the payment of the first.
 // U11 An idempotency key has one payment. It gets another only if the auditor has rejected the first, or if the server
 //    says that it will never present the first and the auditor has not seen it. A request without a key gets the payment
-//    of an equal one whose caller has just given up or died, unless that payment brings no response.
+//    of an equal one whose caller has just given up or died, unless that payment is not charged or the seller says that
+//    its response is gone.
 //    Once an attempt's outcome is unknown, the wallet reports a failure as free only on these same conditions.
 
 import type { Digest } from '../../../../proto/crypto/hash.ts'
@@ -17,6 +18,8 @@ export interface KeyedCall {
   readonly entry: number
   /** Only the server's origin, because a URL may hold a secret. A browser's wallet keeps the page's URL, to link to it. */
   readonly url: string
+  /** Where the payment was sent, if a redirect has led away from the request's URL. It is encrypted (redirect-target.ts). */
+  readonly sealedTarget?: string
   /** The header with the payment, as it was sent. */
   readonly header: string
   /** Only a request with this `RepeatableRequest.fingerprint` may repeat the call. Without one, the next request may. */

@@ -156,9 +156,11 @@ it('tokens do not pay again for a charged call if its seller has stopped taking 
   const pay = bar.fetch({ topUp: 20 })
   line.losses = [drop]
   await expect(pay('/ask', post)).rejects.toMatchObject({ code: 'unreachable' })
+  const usual = bar.wall
   bar.wall = paywall(bar.till, bar.prices)
-  await expect(pay('/ask', post)).rejects.toMatchObject({ code: 'response_gone' })
-  expect([bar.runs, await paidBy(bar)]).toEqual([1, 20])
+  for (const _ of [1, 2]) await expect(pay('/ask', post)).rejects.toMatchObject({ code: 'unreachable' })
+  bar.wall = usual
+  expect([await textOf(pay('/ask', post)), bar.runs, await paidBy(bar)]).toEqual(['200 answer 1\n', 1, 20])
 })
 
 it('mupib fetch pays once if a gateway fails in place of the response, and then of the repeat', async () => {
@@ -170,7 +172,7 @@ it('mupib fetch pays once if a gateway fails in place of the response, and then 
     return readFileSync(file, 'utf8')
   }
   await bar.restartBuyer(async () => {
-    line.losses = [1, 2].map(() => response => response.writeHead(502).end('lost'))
+    line.losses = [502, 410].map(status => response => response.writeHead(status).end('lost'))
     expect([await fetch(), await fetch()]).toEqual(['lost', 'lost'])
     const usual = bar.front
     bar.front = (_, response) => response.writeHead(403).end('refused')

@@ -165,8 +165,7 @@ export class TabFetch {
       this.#forget(request)
       if (paid && response.status === 402) {
         await discard(response)
-        const message = `the call is paid, and ${request.origin} no longer takes the tab that could fetch its response`
-        throw new MupibError('response_gone', message, { payment: paid.name })
+        throw mayBeCharged(paid, `the call is paid, and ${request.origin} offers no tab that could fetch its response`)
       }
       if (paid && response.status >= 400) this.#lost.keep(request, paid)
       return { response }
