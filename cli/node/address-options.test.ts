@@ -17,11 +17,11 @@ const genesis = genesisToJson(await testGenesis())
 afterEach(() => void vi.unstubAllEnvs())
 
 /** Starts a server that answers every request with a status, and notes its path and secret. */
-async function serve(status = 404) {
+async function serve(status = 404, body = '') {
   const requests = []
   const server = http.createServer(({ url, headers }, response) => {
     requests.push({ url, secret: headers.authorization?.replace('Bearer ', '') })
-    response.writeHead(status).end()
+    response.writeHead(status).end(body)
   })
   await once(server.listen(0, '127.0.0.1'), 'listening')
   onTestFinished(() => server.close().closeAllConnections())
@@ -57,6 +57,12 @@ async function watch(addresses, requests) {
 
 const askingSeveral = ['console', 'node blocks', 'node spread bank-1']
 const askingOne = ['token show bank-1-0', 'token proof bank-1-0', 'evidence list', 'evidence show abcd']
+
+test('node spread says `permission` if every validator wants another secret', async () => {
+  const { url } = await serve(403, JSON.stringify({ error: { code: 'permission', message: 'a secret is needed' } }))
+  const { errors } = await run('node', 'spread', 'bank-1', '--http', url)
+  expect(JSON.parse(errors).error.code).toBe('permission')
+})
 
 test.for(askingSeveral)('%s sends each of several validators its own secret, or none', async command => {
   const { a, b, c, ask } = await gateway()

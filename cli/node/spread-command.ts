@@ -79,8 +79,9 @@ async function spread(output: Output, text: string, block: number | undefined, h
   const rows = all.flatMap(({ validators }) => validators)
   const untold = rows.filter(row => row.state !== 'arrived').filter(row => row.state !== 'forgotten')
   if (untold.length < rows.length) return output.result(all, () => all.map(spreadText).join('\n\n'))
+  const code = untold.every(({ needsSecret }) => needsSecret) ? 'permission' : 'unreachable'
   if (untold.every(({ state }) => state === 'unknown'))
-    throw new MupibError('unreachable', untold.map(({ validator, reason }) => `${validator}: ${reason}`).join('; '))
+    throw new MupibError(code, untold.map(({ validator, reason }) => `${validator}: ${reason}`).join('; '))
   throw new MupibError('not_found', `no validator that answers has ${all[0]!.title}`, {
     hint: '"mupib node spread --help" says how to name a record',
   })

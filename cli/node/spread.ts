@@ -3,6 +3,7 @@
 import { readPage, replyBytes, silentMs } from '../../node/platform/http/client.ts'
 import { toMupibError } from '../../node/platform/runtime/errors.ts'
 import { type Way, ways } from '../../node/validator/mempool/arrivals.ts'
+import type { MupibError } from '../../proto/errors.ts'
 import { FieldReader } from '../../proto/field-reader.ts'
 import type { WatchedValidator } from '../console/watch.ts'
 
@@ -24,6 +25,8 @@ interface Untold {
   /** The validator has the record but has `forgotten` its arrival, or the record is `absent`, or the answer is `unknown`. */
   readonly state: 'forgotten' | 'absent' | 'unknown'
   readonly reason: string
+  /** The answer is unknown because the validator wants another secret. */
+  readonly needsSecret?: true
 }
 
 /** What one validator says of a record. */
@@ -52,9 +55,10 @@ async function rowOf({ name: validator, http }: WatchedValidator, record: string
       from: arrival.text('from'),
     }
   } catch (error) {
-    const { code, message } = toMupibError(error)
+    const { code, message, cause } = toMupibError(error)
     if (code === 'not_found') return { validator, state: 'absent', reason: 'does not have it' }
-    return { validator, state: 'unknown', reason: message }
+    const needsSecret = (cause as MupibError | undefined)?.code === 'permission'
+    return { validator, state: 'unknown', reason: message, ...(needsSecret && { needsSecret }) }
   }
 }
 

@@ -222,6 +222,8 @@ export async function withAttempt(
   if (earlier) output.progress(note)
   let handle = earlier?.handle
   let failure: MupibError | undefined
+  // If a new attempt's row fails, nothing has moved. Its file must go, or `--finish` could add to a repeat at the standby.
+  let isUnsent = isShared && !earlier
   ownFiles.add(file)
   try {
     await work({
@@ -234,6 +236,7 @@ export async function withAttempt(
       },
       async share() {
         if (isShared) await party!.storeAttempt({ id, what, handle: handle!, time })
+        isUnsent = false
       },
       result(value, text) {
         if (!earlier) return output.result(value, text)
@@ -248,7 +251,7 @@ export async function withAttempt(
     throw error
   } finally {
     const isInDoubt = !!failure && (earlier ? !finalRefusals.includes(failure.code) : isOutcomeUnknown(failure.code))
-    if (handle !== undefined && !(isOpen?.(handle, failure) ?? isInDoubt))
+    if (handle !== undefined && (isUnsent || !(isOpen?.(handle, failure) ?? isInDoubt)))
       await remove({ id, file, hasRow: isShared || !!earlier?.hasRow }, party)
     ownFiles.delete(file)
   }
@@ -272,9 +275,10 @@ export async function underName(
     for (const attempt of found) if (attempt.handle === named) await remove(attempt, intent.party)
     return
   }
-  return withAttempt(command, intent, ({ earlier, store, share, result }) => {
+  return withAttempt(command, intent, async ({ earlier, store, share, result }) => {
     const name = store(earlier ?? randomBytes(16).toString('hex'))
+    await share()
     const hint = (): string => `money may have moved as "${name}": repeat the same command, which moves none twice`
-    return underWay(output, hint, () => share().then(() => work(name, result)))
+    return underWay(output, hint, () => work(name, result))
   })
 }

@@ -99,6 +99,14 @@ test('attempts last through restarts, takeovers and a restore, until a command e
   expect(await cli(deposit)).toHaveProperty('attemptOf')
   expectBooked(1, 'a repeat on the same machine')
 
+  vi.spyOn(parties.bank.context.attempts, 'put').mockRejectedValue(new MupibError('stopped', 'the primary is gone'))
+  expect((await run(...argsOf(deposit))).errors).not.toContain('may have moved')
+  await takeOver()
+  await cli(deposit)
+  await takeOver()
+  await cli(deposit)
+  expectBooked(2, 'a repeat and a new one, after an attempt that was never stored')
+
   await twoAtOnce(booked => booked)
   await takeOver()
   await cli(deposit)

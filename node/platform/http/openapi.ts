@@ -82,6 +82,8 @@ async function documentOf(title: string, routes: RouteOptions[], security: Secur
     openapi: {
       openapi: '3.0.3',
       info: { title, version: '1', description },
+      // Relative to the document, so that clients keep a gateway's path prefix.
+      servers: [{ url: '.' }],
       components: { securitySchemes } as object,
     },
   })

@@ -162,7 +162,8 @@ describe.skipIf(!hasNginx)('behind nginx, across pruning and a catch-up', () => 
   test('the schema of each route lists every field of its answers', async () => {
     // The document allows further fields, since later releases may add some. Today's answers must have none.
     const close = (_, value) => (value?.properties ? { ...value, additionalProperties: false } : value)
-    const { paths } = JSON.parse(await (await ask('/openapi.json')).text(), close)
+    const { paths, servers } = JSON.parse(await (await ask('/openapi.json')).text(), close)
+    expect(new URL(servers[0].url, 'https://gateway.example/v1/openapi.json').pathname).toBe('/v1/')
     const compile = ajvCompiler()({}, { customOptions: { coerceTypes: false, removeAdditional: false } })
     expect(printed[last - 1].records[0].channel).toBeDefined()
     const records = printed.slice(lastOld).flatMap(block => block.records.map(({ record }) => record))
