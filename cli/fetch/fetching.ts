@@ -9,6 +9,7 @@ import { Readable } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
 import { pipeline } from 'node:stream/promises'
 import type { ReadableStream } from 'node:stream/web'
+import { mayBeFromGateway } from '../../node/extensions/paywall/buyer/paid-answer.ts'
 import { type Fetched, type FetchLimits, PayingClient } from '../../node/extensions/paywall/buyer/paying-client.ts'
 import type { PaidRequestInit } from '../../node/extensions/paywall/buyer/public-types.ts'
 import { RepeatableRequest } from '../../node/extensions/paywall/buyer/repeatable-request.ts'
@@ -86,7 +87,10 @@ export async function runFetch(output: Output, command: Command, flags: FetchFla
       // A 410 without a report is a gateway's, and the seller may still have the response.
       if (earlier && fetched.call && status === 410 && headers.has(headerNames.response)) throw goneError()
       answered = fetched
-      printing = await beginPrinting(output, wallet, fetched, file, flags.include === true)
+      const followsPayment = isRepeat || fetched.entry || fetched.call
+      if (status >= 400 || (followsPayment && mayBeFromGateway(fetched.response))) process.exitCode = exitCodes.refused
+      const mayRepeat = isRepeat || request.key !== undefined
+      printing = await beginPrinting(output, wallet, fetched, { file, withHead: flags.include === true, mayRepeat })
     })
     await printing?.printed
     if (isOpen(key)) output.progress('the call may be charged; repeat the same command, and it is paid only once')
@@ -114,12 +118,11 @@ function isUnfinished(answered: Fetched | undefined, failure: MupibError | undef
   // The body is paid for and incomplete, unless the buyer's own limit has ended it.
   if (failure) return code !== 'price_too_high' && code !== 'over_budget'
   const { response, entry, call } = answered
-  const { status, headers } = response
-  if (entry || status < 400) return false
+  const { status } = response
+  if (entry) return false
+  if (mayBeFromGateway(response)) return isRepeat || (call !== undefined && call.charged !== 0n)
   // With 409, the paywall is still working on an earlier attempt. With 503, it has stopped before it looked for one.
-  if (call && headers.has(headerNames.response)) return status === 409 || (status === 503 && isRepeat)
-  // A gateway has answered in the paywall's place.
-  return isRepeat || (call !== undefined && call.charged !== 0n)
+  return call !== undefined && (status === 409 || (status === 503 && isRepeat))
 }
 
 /** As an error, the seller's answer does not overwrite the part of a file that has arrived. */
@@ -133,20 +136,18 @@ async function beginPrinting(
   output: Output,
   { home }: FullWallet,
   fetched: Fetched,
-  file: string | undefined,
-  withHead: boolean,
+  { file, withHead, mayRepeat }: { file: string | undefined; withHead: boolean; mayRepeat: boolean },
 ): Promise<{ readonly printed: Promise<void> }> {
   const { response, call } = fetched
   const told = paidText(fetched, currencyOf(home))
   if (told) output.progress(told)
-  if (response.status >= 400) process.exitCode = exitCodes.refused
   const print = (): Promise<void> =>
     printResponse(response, file, withHead).catch(cause => Promise.reject(incomplete(cause)))
   try {
     // A stream on a tab needs the wallet until its end.
     if (call && call.charged === undefined) return { printed: Promise.resolve(await print()) }
   } finally {
-    if (call) output.progress(await tabPaidText(call, currencyOf(home)))
+    if (call) output.progress(await tabPaidText(fetched, currencyOf(home), mayRepeat))
   }
   const printed = print()
   await atMost(shortBodyMs, printed)

@@ -93,7 +93,8 @@ class PayingProxy {
       hangUp.abort()
     }
     const currency = currencyOf(this.#wallet.home)
-    if (fetched?.call) this.#log(`${name}: ${await tabPaidText(fetched.call, currency)}`)
+    const hasKey = 'idempotency-key' in request.headers
+    if (fetched?.call) this.#log(`${name}: ${await tabPaidText(fetched, currency, hasKey)}`)
     else if (fetched?.entry) this.#log(`${name}: ${paidText(fetched, currency)}`)
   }
 

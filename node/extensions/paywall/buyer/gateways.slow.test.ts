@@ -30,19 +30,19 @@ const gateway = (market: Market, statuses: number[]) =>
   })
 
 describe('an error without our header', () => {
-  it('is repeated with the same payment, whatever 5xx it is', async () => {
+  it('is repeated with the same payment, whatever its status', async () => {
     const market = await Market.start()
     const statuses: number[] = []
     const [{ pay }, url] = await Promise.all([open(market), gateway(market, statuses)])
-    for (const [at, status] of [500, 520, 524].entries()) {
+    for (const [at, status] of [500, 520, 408, 403, 404, 402, 302].entries()) {
       statuses.push(status)
       expect(await (await pay(url)).text()).toBe(`answer ${at + 1}`)
     }
     statuses.push(520, 520, 520)
     const { code, fields } = await pay(url).catch(error => error)
     expect(code).toBe('unreachable')
-    expect(await (await pay(url, { idempotencyKey: fields.idempotencyKey })).text()).toBe('answer 4')
-    expect(market.charged).toHaveLength(4)
+    expect(await (await pay(url, { idempotencyKey: fields.idempotencyKey })).text()).toBe('answer 8')
+    expect(market.charged).toHaveLength(8)
   })
 
   it("is the caller's response if the repeat says that the call was not charged", async () => {
@@ -55,8 +55,10 @@ describe('an error without our header', () => {
   it('is header_too_large if it is 431, but a 400 to a short header is a response', async () => {
     const market = await Market.start()
     market.handler = (_, response) => void response.writeHead(500).end()
-    const [{ pay }, url] = await Promise.all([open(market), gateway(market, [400, 431, 431])])
+    const statuses = [400]
+    const [{ pay }, url] = await Promise.all([open(market), gateway(market, statuses)])
     expect((await pay(url)).status).toBe(400)
+    statuses.push(431, 431)
     await expect(pay(url)).rejects.toMatchObject({ code: 'header_too_large' })
   })
 })
@@ -96,6 +98,8 @@ describe('a failure after an attempt whose outcome is unknown (U11)', () => {
       [lost, status(403)],
       [lost, status(302)],
       [lost, status(431), status(431)],
+      [charged(status(408)), status(408)],
+      [charged(status(431)), status(431)],
       // The gateway has tried a second till by itself.
       [charged(paywall('payment_refused'))],
       [charged(paywall('payment_refused', 'auditor_down'))],
@@ -124,6 +128,29 @@ describe('a failure after an attempt whose outcome is unknown (U11)', () => {
     for (const _ of [1, 2]) expect((await fetch()).errors).toContain('unreachable')
     await fetch()
     expect([readFileSync(file, 'utf8'), market.charged]).toEqual(['answer 2', [2, 2]])
+  })
+
+  it('is no success of mupib fetch if a gateway redirects to its login, and the repeat pays nothing', async () => {
+    const market = await Market.start()
+    let isLoggedIn = true
+    let logsOut = true
+    const url = await market.listen(({ url, headers }, response) => {
+      const toLogin = () => response.writeHead(302, { location: '/login' }).end()
+      if (url === '/login') return void response.end('log in')
+      if (!isLoggedIn) return void toLogin()
+      forward(market.url + url, { headers }, answer => {
+        isLoggedIn = !(logsOut && headers[headerNames.signature])
+        if (isLoggedIn) answer.pipe(response.writeHead(answer.statusCode, answer.headers))
+        else answer.resume() && toLogin()
+      }).end()
+    })
+    const file = `${market.folder}/output`
+    const flags = ['--dir', market.folder, '--max-price', '2', '--top-up', '10', '--quiet', '-o', file]
+    for (const _ of [1, 2]) expect((await run('fetch', url, ...flags)).errors).toContain('the call is paid')
+    isLoggedIn = true
+    logsOut = false
+    expect((await run('fetch', url, ...flags)).exitCode).toBe(0)
+    expect([readFileSync(file, 'utf8'), market.charged]).toEqual(['answer 1', [2]])
   })
 
   it('is refused at the first attempt only if the auditor says that it has not seen the payment', async () => {

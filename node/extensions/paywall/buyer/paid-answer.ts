@@ -34,6 +34,10 @@ export function reportOn({ digest }: PaymentEntry, { headers }: Response): Payme
 
 export const asksAgain = ({ status, headers }: Response): boolean => status === 402 && headers.has(headerNames.required)
 
+/** Returns whether a gateway may have answered a call in the paywall's place: with a failure, or by way of a redirect. */
+export const mayBeFromGateway = ({ ok, redirected, headers }: Response): boolean =>
+  !headers.has(headerNames.response) && (!ok || redirected)
+
 /** Returns whether the server reports that an earlier request with this payment has failed, and is not charged. */
 export const isUsedUp = ({ response, report }: PaidAnswer): boolean =>
   report?.errorReason === 'not_charged' && response.status === 402

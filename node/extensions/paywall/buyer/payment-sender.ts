@@ -48,7 +48,7 @@ export async function sendPayment(
   sending: Sending = {},
 ): Promise<PaidAnswer> {
   const backoff = createBackoff({ firstMs: 250, capMs: 2_000 })
-  // The first error response without a report. A gateway may have made it, or a handler behind the middleware of the x402
+  // The first response from 300 on without a report. A gateway may have made it, or a handler behind the middleware of the x402
   // packages, which adds no header to a failure. Only a repeat can tell.
   let doubtful: Response | undefined
   let isInDoubt = sending.isRepeat === true
@@ -77,6 +77,11 @@ export async function sendPayment(
         doubtful ??= response
         if (isTransient(status)) await countFailure(noReportError(request, status))
         else if (++refusals === 2) throw headerError(request, call, await confirmed(answer))
+      } else if (!report && !isInDoubt && status >= 300 && !asksAgain(response)) {
+        // A gateway may have put its own refusal or login page in the place of a paid response.
+        if (doubtful) await discard(response)
+        doubtful ??= response
+        isInDoubt = true
       } else if (doubtful && isUsedUp(answer)) {
         const first = { ...(await confirmed(answer)), response: doubtful, report: undefined }
         // The caller gets the first response, so the repeat's is the one to discard.
@@ -130,7 +135,7 @@ async function confirmFailure(
 ): Promise<PaidAnswer> {
   const { response, report } = answer
   // Even the wallet's first attempt may be a repeat, because a gateway can try another till by itself.
-  const mayBePaid = isInDoubt || asksAgain(response) || isPaid(answer.entry.state)
+  const mayBePaid = isInDoubt || !report || asksAgain(response) || isPaid(answer.entry.state)
   if (!looksUncharged(answer) || !mayBePaid) return answer
   const { entry, problem } = await wallet.calls.inquire(answer.entry)
   const isUnseen = problem?.code === 'too_early' && !entry.authorization

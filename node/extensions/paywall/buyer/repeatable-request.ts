@@ -6,7 +6,7 @@ import { headerNames } from '../../../../proto/x402/headers.ts'
 import { itemOf } from '../../../../proto/x402/item.ts'
 import { tlsHint } from '../../../platform/http/exchange.ts'
 import { isThisMachine } from '../../../platform/http/this-machine.ts'
-import { discard } from './paid-answer.ts'
+import { asksAgain, discard } from './paid-answer.ts'
 import { patientFetch } from './patient-fetch.ts'
 import type { PaidRequestInit } from './public-types.ts'
 
@@ -165,7 +165,8 @@ export class RepeatableRequest {
     if (status < 300 || status >= 400 || headers.has(headerNames.response) || !this.#isReadOnly) return response
     const followed = await this.send()
     await discard(followed)
-    if (!followed.redirected || new URL(followed.url).origin !== this.origin) return response
+    // A redirect that ends without a price is a gateway's, and its login page must not pass for the paid response.
+    if (!asksAgain(followed) || !followed.redirected || new URL(followed.url).origin !== this.origin) return response
     await discard(response)
     return this.sendPaid(followed.url, header)
   }

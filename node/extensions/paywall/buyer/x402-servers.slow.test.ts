@@ -39,10 +39,10 @@ it.each(['express', 'hono'] as const)('the wallet pays the unmodified @x402/%s',
   const server = new x402ResourceServer(facilitator(till)).register(till.network, serverScheme(till))
   const accepts = { scheme: 'exact', network: till.network, payTo: till.name, price: 3, maxTimeoutSeconds: 30 }
   const pages: string[] = []
-  const answer = (page: string) => (pages.push(page) && page === 'broken' ? 500 : 200)
+  const answer = (page: string) => pages.push(page) && ({ broken: 500, missing: 404 }[page] ?? 200)
   const url = await market.listen(frameworks[framework]({ 'GET /*': { accepts } }, server, answer))
   const wallet = publicWallet(await market.world.openWallet(market.folder))
-  const pay = wallet.fetch({ maxPrice: 3, topUp: 13 })
+  const pay = wallet.fetch({ maxPrice: 3, topUp: 16 })
 
   const paid = await pay(`${url}/article`, { idempotencyKey: 'k' })
   expect([paid.status, await paid.json()]).toEqual([200, 'text'])
@@ -54,10 +54,11 @@ it.each(['express', 'hono'] as const)('the wallet pays the unmodified @x402/%s',
   for (const _ of [1, 2]) expect(await (await keyed()).json()).toBe('text')
 
   expect((await pay(`${url}/broken`)).status).toBe(500)
+  expect((await pay(`${url}/missing`)).status).toBe(404)
   skipTime(61_000)
-  await until(() => wallet.balance().available === 7)
+  await until(() => wallet.balance().available === 10)
   expect([pages, market.charged]).toEqual([
-    ['article', 'order', 'broken'],
+    ['article', 'order', 'broken', 'missing'],
     [3, 3],
   ])
 })

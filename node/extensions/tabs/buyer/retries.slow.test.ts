@@ -1,7 +1,7 @@
 // Retries on a tab after a lost response (TC7).
 import { readFileSync } from 'node:fs'
 import { request as send } from 'node:http'
-import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
+import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest'
 import { run } from '../../../../cli/testing/in-process.ts'
 import { encodeHeader, headerNames } from '../../../../proto/x402/headers.ts'
 import { until } from '../../../testing/waiting.ts'
@@ -61,9 +61,12 @@ it.each([20, { upTo: 30 }])('a call at %j is paid once, however its responses ar
 
 it('a call that a gateway has given up on is paid once', async () => {
   const { bar, line, pay } = await start(20)
-  line.losses = [response => response.writeHead(504).end()]
-  expect([await textOf(pay('/ask', post)), await textOf(pay('/ask', post))]).toEqual(['504 ', '200 answer 1\n'])
-  expect(await paidBy(bar)).toBe(20)
+  for (const [at, status] of [504, 408, 302].entries()) {
+    line.losses = [response => response.writeHead(status).end()]
+    expect(await textOf(pay('/ask', post))).toBe(`${status} `)
+    expect(await textOf(pay('/ask', post))).toBe(`200 answer ${at + 1}\n`)
+  }
+  expect(await paidBy(bar)).toBe(60)
 })
 
 it.each([
@@ -181,4 +184,28 @@ it('mupib fetch pays once if a gateway fails in place of the response, and then 
     expect([await fetch(), await fetch()]).toEqual(['answer 1\n', 'answer 2\n'])
   })
   expect(await paidBy(bar)).toBe(40)
+})
+
+it.each([
+  [20, /^paid bar-\d+ earlier, and nothing now$/m],
+  [{ upTo: 30 }, /^nothing is charged now, but an earlier attempt may have been$/m],
+])('mupib fetch at %j fails at a login page, and its repeat does not say "not charged"', async (price, told) => {
+  const { bar, line } = await start(price)
+  const { dir } = bar.core.home
+  const flags = ['--dir', dir, '--max-price', '30', '--tab', '100', '-o', `${dir}/output`]
+  const stderr = vi.spyOn(process.stderr, 'write').mockReturnValue(true)
+  onTestFinished(() => stderr.mockRestore())
+  const succeeds = async () => (await run('fetch', `${bar.url}/ask`, ...flags)).exitCode === 0
+  const toLogin = response => response.writeHead(302, { location: '/login' }).end()
+  await bar.restartBuyer(async () => {
+    line.losses = [toLogin]
+    expect(await succeeds()).toBe(false)
+    const usual = bar.front
+    bar.front = ({ url }, response) => (url === '/login' ? response.end('log in') : toLogin(response))
+    expect(await succeeds()).toBe(false)
+    bar.front = usual
+    expect([await succeeds(), readFileSync(`${dir}/output`, 'utf8')]).toEqual([true, 'answer 1\n'])
+  })
+  expect(stderr.mock.calls.map(([text]) => text).join('')).toMatch(told)
+  expect(await paidBy(bar)).toBe(20)
 })

@@ -19,7 +19,7 @@ import { isOutcomeUnknown, toMupibError } from '../../../platform/runtime/errors
 import { unlessAborted } from '../../../platform/runtime/interrupt.ts'
 import { createLru } from '../../../platform/runtime/lru.ts'
 import { keptMs } from '../../paywall/buyer/abandoned-calls.ts'
-import { discard } from '../../paywall/buyer/paid-answer.ts'
+import { discard, mayBeFromGateway } from '../../paywall/buyer/paid-answer.ts'
 import type { RepeatableRequest } from '../../paywall/buyer/repeatable-request.ts'
 import type { FullWallet } from '../../wallet.ts'
 import type { TabLimits } from './limits.ts'
@@ -31,6 +31,8 @@ import type { Quote } from './wallet-tabs.ts'
 export interface TabFetched {
   readonly response: Response
   readonly call?: BuyerCall
+  /** The call asks for the response of an earlier one, which has paid. */
+  readonly isRepeat?: boolean
   /** Why no tab has paid, although the seller offers one. */
   readonly failure?: MupibError
 }
@@ -120,7 +122,7 @@ export class TabFetch {
       if ('response' in next) return next
       const send = () => this.#send(request, next, paid)
       const sent = await (paid ? send() : this.#lost.watch(request, next.call, send))
-      if (!sent.refusal) return { response: sent.response, call: next.call }
+      if (!sent.refusal) return { response: sent.response, call: next.call, isRepeat: paid !== undefined }
       if (vouchers === vouchersMax) {
         await discard(sent.response)
         const reason = sent.refusal.slice(0, 64)
@@ -167,7 +169,7 @@ export class TabFetch {
         await discard(response)
         throw mayBeCharged(paid, `the call is paid, and ${request.origin} offers no tab that could fetch its response`)
       }
-      if (paid && response.status >= 400) this.#lost.keep(request, paid)
+      if (paid && mayBeFromGateway(response)) this.#lost.keep(request, paid)
       return { response }
     }
     await discard(response)
@@ -229,10 +231,10 @@ export class TabFetch {
       return { response: await this.#unlessTooDear(call, paidStream(call, response, request.signal)) }
     void call.inquire()
     // No paywall has counted this response, so a seller cannot charge a window for it.
-    if (isMetered(call.price) && response.status < 400) call.end(0n)
+    if (isMetered(call.price) && response.ok) call.end(0n)
+    // A gateway has answered in the paywall's place, so the call may be charged.
+    if (!response.ok) this.#lost.keep(request, paid ?? call)
     if (response.status < 400 || response.status > 599) return { response }
-    // A gateway has failed in the paywall's place, so the call may be charged.
-    if (paid || response.status >= 500) this.#lost.keep(request, paid ?? call)
     const failed = Object.defineProperty(new Response(response.body, response), 'url', { value: response.url })
     failed.headers.set(retryHeader, 'false')
     return { response: failed }
