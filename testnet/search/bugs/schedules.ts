@@ -262,18 +262,20 @@ export const writtenSchedules: readonly WrittenSchedule[] = [
     load: { users: 4, rate: 12, stock: '200ms' },
   },
   {
-    finds: {
-      'redemption-not-written': /bank died and lacks the redemption/,
-      'deposit-not-written': /has changed the money of saver/,
-    },
+    finds: { 'redemption-not-written': /bank died and lacks the redemption/ },
+    faults: deathsInWrites('bank', '700ms'),
+    faultsLast: '3s',
+    load: { rate: 8, blockSize: 1, tokens: 1, stock: '5s' },
+  },
+  {
+    finds: { 'deposit-not-written': /has changed the money of saver/ },
     faults: [
-      { slowDisk: { nodes: 'bank', by: '200ms' } },
-      ...Array.from({ length: 4 }, () => ({ bookByHand: {} })),
-      { at: '2500ms', for: '50ms', powerLoss: { nodes: 'all' } },
-      { at: '2500ms', for: '1s', kill: { nodes: 'bank' } },
+      ...Array.from({ length: 6 }, () => ({ bookByHand: {} })),
+      { at: '1s', for: '500ms', slowDisk: { nodes: 'bank', by: '2s' } },
+      { at: '1400ms', for: '50ms', powerLoss: { nodes: 'all' } },
     ],
-    faultsLast: '3600ms',
-    load: { rate: 10, blockSize: 2, stock: '5s' },
+    faultsLast: '1600ms',
+    load: { rate: 1, stock: '5s' },
   },
 ]
 
