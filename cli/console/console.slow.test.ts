@@ -144,7 +144,7 @@ test.skipIf(!chromium)(`shows no token as spent by a certified record that lacks
     '/blocks': [{}],
     [`/records/${record}`]: { proof: answerToJson(createAnswer(genesisHash(genesis))), payments },
   })
-  await (await (await openOnly(liar)).browse('/tokens/bank-99-0')).until(shows('did not consume bank-99-0'))
+  await (await (await openOnly(liar)).browse('/tokens/bank-99-0')).until(shows('does not have the use of bank-99-0'))
 })
 
 test.skipIf(!chromium)(`leads from a block to a batch, its token blocks, and back${chromiumNote}`, async () => {

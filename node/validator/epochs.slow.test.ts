@@ -61,7 +61,7 @@ it('a newcomer waits, follows as an observer, and then takes the place of a vali
   net.addNode(4)
   await net.start(0, 1, 2, 3, 4)
   const first = await decide(0)
-  await shows([4], { state: 'following', height: 0, reason: expect.stringContaining('standby') })
+  await shows([4], { state: 'following', height: 0, reason: expect.stringContaining('non-voting node') })
 
   await changeValidators(net, { standbys: ['v4'] })
   await shows([4], { state: 'standby', standby: true, epoch: 1, caughtUp: true })
