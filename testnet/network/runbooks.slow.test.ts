@@ -78,7 +78,7 @@ afterAll(async () => {
 it('drafts no charter that the ledger would refuse', async () => {
   await mupib('key create shop --role bank --host 127.0.0.1 --out @shop')
   for (const [options, code, words] of [
-    ['--promote v9', 'not_found', 'v9 is no standby'],
+    ['--promote v9', 'not_found', 'v9 is no non-voting node'],
     ['--remove v1', 'bad_charter', 'no validator'],
     ['--remove governor-1 governor-2', 'bad_charter', 'threshold'],
     ['--rules 2', 'bad_charter', 'never goes back'],
