@@ -84,7 +84,8 @@ export function changesOf(present: Epoch, edits: Edits): CharterChanges {
     const { list, at } = find(name, 'validator, non-voting node or governor', validators, standbys, governors)
     list.splice(at, 1)
   }
-  for (const name of edits.promote ?? []) validators.push(...standbys.splice(find(name, 'non-voting node', standbys).at, 1))
+  for (const name of edits.promote ?? [])
+    validators.push(...standbys.splice(find(name, 'non-voting node', standbys).at, 1))
   for (const applicant of (edits.rekey ?? []).map(readApplicant)) {
     const { name, role } = applicant
     const { list, at } = role === 'governor' ? find(name, role, governors) : find(name, role, validators, standbys)

@@ -82,8 +82,6 @@ async function documentOf(title: string, routes: RouteOptions[], security: Secur
     openapi: {
       openapi: '3.0.3',
       info: { title, version: '1', description },
-      // Relative to the document, so that clients keep a gateway's path prefix.
-      servers: [{ url: '.' }],
       components: { securitySchemes } as object,
     },
   })
@@ -93,7 +91,8 @@ async function documentOf(title: string, routes: RouteOptions[], security: Secur
     described.route({ method, url, schema: { ...operationOf(schema), ...security.of(added) }, handler: () => {} })
   }
   await described.ready()
-  return described.swagger()
+  // The address is relative to the document, so that clients keep a gateway's path prefix. The library takes no such option.
+  return { ...described.swagger(), servers: [{ url: '.' }] }
 }
 
 function operationOf({ response = {}, ...request }: FastifySchema): FastifySchema {

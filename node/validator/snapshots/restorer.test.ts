@@ -114,7 +114,9 @@ test('I16: a horizon excuses nothing that the ledger may still read', async () =
     ![statePrefixes.decision, statePrefixes.hashes, statePrefixes.uses].some(kind => isState(row, kind))
   const beyond = rows.with(indexOf(horizonKey), [horizonKey, future]).filter(withoutTokens)
   expect(await refusalOf(beyond)).toMatch('beyond its newest block')
-  expect(await refusalOf([[horizonKey, encodeHorizon(horizon)], ...unchartered])).toMatch('its protocol version reads every row')
+  expect(await refusalOf([[horizonKey, encodeHorizon(horizon)], ...unchartered])).toMatch(
+    'its protocol version reads every row',
+  )
 })
 
 test('a charter does not vouch for a chain that ends before its seal', async () => {
