@@ -110,7 +110,9 @@ it('says what is wrong with a charter, and leaves the ledger in its epoch', asyn
 it('replaces a validator', async () => {
   const { address } = await mupib(`key create v2 --role validator --host 127.0.0.1:${ports[1]} --out @net/v2`)
   tellAddress('v2', address)
-  expect(await draft('standby.json', '--add @net/v2/member.json')).toMatchObject({ changes: ['v2 becomes a non-voting node'] })
+  expect(await draft('standby.json', '--add @net/v2/member.json')).toMatchObject({
+    changes: ['v2 becomes a non-voting node'],
+  })
   fs.copyFileSync(at('standby.json'), at('copy.json'))
   await approve('standby.json')
   await ready('copy.json', 'v1')
