@@ -7,7 +7,8 @@ import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { fileURLToPath } from 'node:url'
 import { expect, it, onTestFinished, vi } from 'vitest'
-import { run, silentFor, silentService } from '../../../cli/testing/in-process.ts'
+import { run, silentService } from '../../../cli/testing/in-process.ts'
+import { start } from '../../../cli/testing/repeats.ts'
 import { toHex } from '../../../proto/bytes.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { userKey } from '../../testing/parties/homes.ts'
@@ -60,8 +61,8 @@ it.each([
   ['user withdraw --count 1 --user alice', 'SIGINT', /^$/],
   // nor booked before it has said which account a name stands for
   ['bank deposit alice 5', 'SIGINT', /^$/],
-  ['bank deposit KEY 5', 'SIGINT', /[0-9a-f]{32}.*repeat the same command/],
-  ['bank issue alice --count 1', 'SIGINT', /[0-9a-f]{32}.*repeat the same command/],
+  // or which attempts are open
+  ['bank deposit KEY 5', 'SIGINT', /^$/],
   ['backup copy --dir bank', 1, /stopped/],
   ['channel open --vendor SILENT --user alice', 1, /stopped/],
 ])('ends `%s` at Ctrl-C while nobody answers', async (command, ending, said) => {
@@ -95,9 +96,29 @@ it('says how to finish an order that is interrupted at the bank', async () => {
   ])
 })
 
-it('names a deposit that the bank may still book when the wait for it is over', async () => {
-  const { dir } = await networkWith(() => silentFor(120_000))
-  expect((await run('bank', 'deposit', aliceKey, '5', '--dir', dir)).errors).toMatch(
+it.each([
+  ['bank deposit alice 5', 'deposit'],
+  ['bank issue alice --count 1', 'issue'],
+])('names what `%s` may still book after Ctrl-C', async (command, method) => {
+  const { bank, argsOf } = await start()
+  const child = spawn(process.execPath, [program, ...argsOf(command)])
+  onTestFinished(() => void child.kill('SIGKILL'))
+  const exit = once(child, 'exit')
+  vi.spyOn(bank, method).mockImplementation(async () => {
+    child.kill('SIGINT')
+    await exit
+    throw new MupibError('stopped', 'nobody listens')
+  })
+  expect([await text(child.stderr), await exit]).toEqual([
+    expect.stringMatching(/[0-9a-f]{32}.*repeat the same command/),
+    [null, 'SIGINT'],
+  ])
+})
+
+it('names a deposit that the bank may still book after a timeout', async () => {
+  const { bank, argsOf } = await start()
+  vi.spyOn(bank, 'deposit').mockRejectedValue(new MupibError('timeout', 'the wait is over'))
+  expect((await run(...argsOf('bank deposit alice 5'))).errors).toMatch(
     /timeout.*[0-9a-f]{32}.*repeat the same command/,
   )
 })
