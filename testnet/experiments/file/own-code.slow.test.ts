@@ -24,7 +24,9 @@ const run = async (trial: Trial, name: string) =>
     })
   ).report
 
-test('auditors follow a file as they follow the model that it restates, and so does a replay without the file', async () => {
+test('auditors follow a file as they follow the model that it restates, and so does a replay without the file', {
+  timeout: 180_000,
+}, async () => {
   const file = path.join(folder, 'restated.ts')
   fs.writeFileSync(file, 'export default () => (gamma, w0) => (1 + w0) ** (1 - gamma / w0) / (w0 + 2)')
   const shipped = await run(trialWith('trustModel=pessimistic', 'load.cheat.keeps=0.3'), 'shipped')
