@@ -152,10 +152,12 @@ class History {
     await this.withBank(async () => {}, true)
     // Each command opens the store anew, so the block has to be in the store.
     for (let { missing } = await this.must('missing'); missing.length > 0; { missing } = await this.must('missing')) {
+      // Without a name, each would count as a repeat of the one before the last restore.
+      const name = crypto.randomUUID().replaceAll('-', '')
       const refused = [
-        await this.attempt('debit', 'kiosk', '1'),
+        await this.attempt('debit', 'kiosk', '1', '--reference', name),
         // Her newer keys may wait for a file.
-        await this.attempt('issue', this.#keysOfAlice[0]!, '--count', '1'),
+        await this.attempt('issue', this.#keysOfAlice[0]!, '--count', '1', '--order', name),
       ]
       expect(refused).toMatchObject([
         { error: { code: 'stopped' } },
